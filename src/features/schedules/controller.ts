@@ -19,9 +19,9 @@ import {
   newScheduleStatus,
   restartedStatus,
   runs_max,
+  statusWithRun,
   withFailingRunsEnded,
   withNextRun,
-  withRun,
 } from './runs.js';
 
 declare module '../../model/reasons/codes.js' {
@@ -121,7 +121,7 @@ function planService(
   const tasks = [...view.tasksOfService(service.ID)];
   const leaveOut = (State: ScheduledRunState, Message: string, why: Reason): Service => ({
     ...service,
-    ScheduleStatus: withRun(service, tasks, now, plannedAt, { State, Message, Reasons: [why] }),
+    ScheduleStatus: statusWithRun(service, tasks, now, plannedAt, { State, Message, Reasons: [why] }),
   });
   if (now - plannedAt > schedule.deadline_ms)
     return leaveOut('missed', 'the cluster could not start it within its deadline', reason('run-late', {}));

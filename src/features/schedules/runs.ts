@@ -47,7 +47,7 @@ export function withNextRun(view: View, service: Service, now: number, run: NewR
   const job = service.Spec?.Mode?.ReplicatedJob;
   const Completions = job ? totalCompletions(job) : 0;
   const started = { StartedAt: rfc3339(now), State: 'running' as const, Iteration, Completions };
-  const status = withRun(service, tasks, now, run.plannedAt, started);
+  const status = statusWithRun(service, tasks, now, run.plannedAt, started);
   if (isJobMode)
     return { ...service, JobStatus: iterationStatus(Iteration, now), ScheduleStatus: { ...status, Iteration } };
   // What swarm-cronjob does: the service gets its replicas, and all tasks are replaced.
@@ -90,7 +90,7 @@ export function withFailingRunsEnded(service: Service, tasks: readonly Task[], n
 }
 
 /** The service's status with one more run, which may be one that was left out. */
-export function withRun(
+export function statusWithRun(
   service: Service,
   tasks: Iterable<Task>,
   now: number,

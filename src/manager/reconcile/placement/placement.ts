@@ -7,7 +7,7 @@ import { isBinpacked, priorityOf } from '../../../model/service/placement-labels
 import { isNetworkAttachment } from '../../../model/task/network-attachment.js';
 import { containerName } from '../../../model/task/task-names.js';
 import { isFinal } from '../../../model/task/task-states.js';
-import type { Node, Task, TaskSpec, TaskStatus } from '../../../model/types.js';
+import type { Task, TaskSpec, TaskStatus } from '../../../model/types.js';
 import { computePlacement } from '../../../scheduler/compute-placement.js';
 import { NodePool } from '../../../scheduler/nodes.js';
 import {
