@@ -18,7 +18,7 @@ describe('shoal swarm takeover', () => {
   async function run(args: string[], there = {}, here = {}) {
     const nodes = recordedSwarm()['GET /nodes'].map((node: object) => ({ ...node, ID: 'other' }));
     const empty = { 'GET /nodes': nodes, 'GET /services': [], 'GET /tasks': [], 'POST /shoal/import': { Objects: [] } };
-    const daemon = await startFakeDaemon({ ...empty, ...here });
+    const daemon = await startFakeDaemon({ ...empty, 'GET /shoal/import/survey': {}, ...here });
     const engine = await startFakeDaemon({ ...recordedSwarm(), ...there });
     const result = await cli(daemon, ['swarm', 'takeover', '--from', engine.host, ...args]);
     await Promise.all([daemon.close(), engine.close()]);
