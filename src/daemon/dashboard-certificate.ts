@@ -1,23 +1,18 @@
 import { hostname } from 'node:os';
-import type { Logger } from 'winston';
 import type { Backend } from '../api/backend.js';
 import type { ApiTLS } from '../api/http/listen.js';
 import { issueServerCertificate } from '../manager/ca/signer.js';
 import { initialisedCluster } from '../manager/ca/trust.js';
-import type { Clock } from '../model/async/clock.js';
 import { messageOf } from '../model/errors.js';
-import type { NodeLimitations } from '../model/node/node-limitations.js';
+import type { Runtime } from '../model/runtime.js';
 import type { Change } from '../store/view.js';
 import { expiryCheck_ms } from './api-certificate-expiry.js';
 
 const lifetime_ms = 90 * 24 * 3_600_000;
 const renewal_ms = lifetime_ms / 3;
 
-interface CertificateOptions {
+interface CertificateOptions extends Pick<Runtime, 'clock' | 'log' | 'limitations'> {
   backend: Backend;
-  clock: Clock;
-  log: Logger;
-  limitations?: NodeLimitations | undefined;
   /** The name of this node; '' is the machine's. */
   hostname: string;
   /** Where the dashboard is served; '' is every address. */

@@ -5,14 +5,13 @@ import { mkdir, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { promisify } from 'node:util';
-import type { Logger } from 'winston';
 import type { ManagerBackend } from '../api/backend.js';
 import { createBackup } from '../manager/backup/create-backup.js';
 import { openBackup } from '../manager/backup/open-backup.js';
 import { maskOutput, secretsInEnvironment } from '../model/access/mask-output.js';
-import type { Clock } from '../model/async/clock.js';
 import { notTextMessage, weakLineMessage } from '../model/backup-passphrase.js';
 import { messageOf, ShoalError } from '../model/errors.js';
+import type { Runtime } from '../model/runtime.js';
 import { decodeText } from '../model/text-files.js';
 
 export interface BackupSettings {
@@ -26,13 +25,11 @@ export interface BackupSettings {
   command: string;
 }
 
-export interface ScheduledBackupsOptions {
+export interface ScheduledBackupsOptions extends Pick<Runtime, 'clock' | 'log'> {
   settings: BackupSettings;
   manager: () => ManagerBackend | undefined;
   /** After each look at the backups, about once a minute. Never rejects. */
   onChecked?: () => Promise<void>;
-  clock: Clock;
-  log: Logger;
 }
 
 const check_ms = 60_000;

@@ -1,8 +1,6 @@
-import type { Logger } from 'winston';
-import type { Clock } from '../model/async/clock.js';
 import { messageOf } from '../model/errors.js';
 import type { LatencySummary } from '../model/network/network-check.js';
-import type { NodeLimitations } from '../model/node/node-limitations.js';
+import type { Runtime } from '../model/runtime.js';
 import { drainReportOf } from '../model/task/draining.js';
 import type { NetworkService, Route, Routes } from '../model/types.js';
 import { ClientHolds } from './client-holds.js';
@@ -15,7 +13,7 @@ import { DeferredRoutes } from './routes/deferred-routes.js';
 import { DesiredRoutes } from './routes/desired-routes.js';
 import type { NetworkTopology } from './routes/network-table.js';
 
-export interface DataPlaneSyncOptions {
+export interface DataPlaneSyncOptions extends Pick<Runtime, 'clock' | 'log' | 'limitations'> {
   plane: DataPlane;
   /** Left out on a node that serves no HTTP routes. */
   entrance?: Pick<HttpEntrance, 'apply' | 'drainingTasks' | 'onDrained'> | undefined;
@@ -34,9 +32,6 @@ export interface DataPlaneSyncOptions {
   };
   /** Takes out the tasks of unreachable peers; closed with this. Left out: all are reachable. */
   peers?: PeerWatch | undefined;
-  clock: Clock;
-  log: Logger;
-  limitations?: NodeLimitations | undefined;
   /**
    * The data plane has the manager's routes of `revision` or later; `drainingTaskIDs` have left rotation but still have connections.
    * Called after every change, and whenever a task has no connections left.

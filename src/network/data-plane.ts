@@ -41,7 +41,7 @@ export interface DataPlane {
     routes: readonly Route[],
     shadowed?: ShadowedPorts,
     httpBackends?: readonly Route[],
-  ): Promise<{ failed: readonly { routeID: string; reason: string }[] }>;
+  ): Promise<{ failed: readonly RouteFailure[] }>;
 
   /** Tasks that left rotation and still have connections here: ids for requests, and `streamsOf` for others. */
   drainingTasks(): readonly string[];
@@ -54,4 +54,9 @@ export interface DataPlane {
    * `restartWindow_ms` at most.
    */
   close(options?: { isRestart: boolean }): Promise<void>;
+}
+
+export interface RouteFailure {
+  routeID: string;
+  reason: string;
 }

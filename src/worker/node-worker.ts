@@ -25,7 +25,7 @@ import { localStatus, type Outage } from './local-status.js';
 import { NodeNetworks } from './networks/node-networks.js';
 import type { UnmanagedContainers } from './networks/unmanaged-containers.js';
 import { ManagerSession } from './session/session.js';
-import { type Agent, startAgent } from './tasks/agent.js';
+import { Agent } from './tasks/agent.js';
 import { awaitProxiedTasks } from './tasks/proxied-tasks.js';
 import { NodeVolumes } from './volumes/node-volumes.js';
 import type { NodeWorkerOptions } from './worker-options.js';
@@ -74,7 +74,7 @@ export class NodeWorker {
     const relieve = async () => this.#agent.features.find((feature) => feature.relieveDisk)?.relieveDisk?.();
     const watching = { engineDirectory, relieve, onChange: () => this.#reportNode(), ...runtimeOf(options, 'disks') };
     this.#disks = options.disks && new DiskWatch({ ...options.disks, ...watching });
-    this.#agent = startAgent({
+    this.#agent = new Agent({
       engine: options.engine,
       node: {
         ...node,

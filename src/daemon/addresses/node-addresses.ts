@@ -67,8 +67,7 @@ function byDevice(interfaces: Interfaces): Map<string, NetworkInterfaceInfo[]> {
   const devices = new Map<string, NetworkInterfaceInfo[]>();
   for (const [name, addresses = []] of Object.entries(interfaces)) {
     if (isFloatingLabel(name)) continue;
-    const device = name.replace(/:.*/, '');
-    devices.set(device, [...(devices.get(device) ?? []), ...addresses]);
+    devices.getOrInsert(name.replace(/:.*/, ''), []).push(...addresses);
   }
   return devices;
 }

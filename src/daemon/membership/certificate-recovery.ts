@@ -1,21 +1,18 @@
-import type { Logger } from 'winston';
 import type { ManagerRuntime } from '../../manager/runtime/manager-runtime.js';
-import type { Clock } from '../../model/async/clock.js';
-import { messageOf, ShoalError } from '../../model/errors.js';
+import { codeOf, messageOf, ShoalError } from '../../model/errors.js';
+import type { Runtime } from '../../model/runtime.js';
 import { clockBehindMessage, describePeriod, rootExpiredMessage } from '../../security/certificates/validity.js';
 import { requestRenewal } from '../../security/join/renewal.js';
 import { isTemporary, type KnownManagers } from './known-managers.js';
 import type { NodeCertificate } from './node-certificate.js';
 
-export interface CertificateRecoveryOptions {
+export interface CertificateRecoveryOptions extends Pick<Runtime, 'clock' | 'log'> {
   certificate: NodeCertificate;
   /** While this node is a manager. */
   manager: () => ManagerRuntime | undefined;
   managers: KnownManagers;
   /** Throws when the node is stopping. */
   checkRunning: () => void;
-  clock: Clock;
-  log: Logger;
 }
 
 /** How soon to try again: managers that are just starting should not find a node missing that waits for them; a refusal lasts. */
@@ -90,7 +87,7 @@ export class CertificateRecovery {
     try {
       await certificate.renew((request) => manager.issueOwnCertificate(request), checkRunning);
     } catch (error) {
-      if (error instanceof ShoalError && error.code === 'failed-precondition') throw error; // the root has expired, for everybody
+      if (codeOf(error) === 'failed-precondition') throw error; // the root has expired, for everybody
       await this.#requestRenewal().catch((answer) => {
         throw isTemporary(answer) ? error : answer;
       });

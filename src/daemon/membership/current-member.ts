@@ -1,7 +1,7 @@
 import type { Logger } from 'winston';
 import type { LocalNode } from '../../api/backend.js';
 import { Backoff } from '../../model/async/backoff.js';
-import { messageOf, ShoalError } from '../../model/errors.js';
+import { codeOf, messageOf, ShoalError } from '../../model/errors.js';
 import { splitHostPort } from '../addresses/node-addresses.js';
 import type { DaemonDependencies } from '../dependencies.js';
 import type { NodeState, StateDirectory } from '../state/state-directory.js';
@@ -13,7 +13,7 @@ const rejoinDelay_ms = { first: 1_000, most: 30_000 };
 
 /** Whether only an operator can fix what keeps the node from its cluster: retrying is useless. */
 function needsOperator(error: unknown): boolean {
-  return error instanceof ShoalError && ['locked', 'failed-precondition', 'invalid-argument'].includes(error.code);
+  return ['locked', 'failed-precondition', 'invalid-argument'].includes(codeOf(error));
 }
 
 /** Whether the node is in a cluster: holds its member, brings that back after a restart of the daemon, and knows why it could not. */
@@ -31,11 +31,9 @@ export class CurrentMember {
   readonly #findings = { hasOtherNodes: false };
   cancelRetry = () => {};
   #isStopped = false;
-  #setStateRead = () => {};
+  readonly #stateRead = Promise.withResolvers<void>();
   /** Resolves once `start` knows whether the node is in a cluster: what is asked before is told that it is in none. */
-  readonly stateRead = new Promise<void>((resolve) => {
-    this.#setStateRead = resolve;
-  });
+  readonly stateRead = this.#stateRead.promise;
   readonly #managerListeners = new Set<() => void>();
   readonly ports = new PortKeeper();
   /** For every member of this daemon. */
@@ -71,14 +69,14 @@ export class CurrentMember {
   async #resumeWithRetry(backoff: Backoff): Promise<void> {
     try {
       const state = await this.directory.load();
-      this.#setStateRead();
+      this.#stateRead.resolve();
       if (state === undefined) return await this.#warnAboutLeftovers();
       if (this.#isStopped || this.#member !== undefined) return;
       if (this.#isChangingMembership) this.#scheduleRetry(backoff, 'an init, join or leave is in progress');
       else await this.exclusively(() => this.#resume(state));
     } catch (error) {
       this.recordFailure(error);
-      this.#setStateRead();
+      this.#stateRead.resolve();
       if (this.isLocked) this.log.warn('this manager is locked; waiting for "swarm unlock"');
       else if (needsOperator(error)) this.log.error('could not rejoin the cluster', { error });
       else this.#scheduleRetry(backoff, error);
@@ -139,7 +137,7 @@ export class CurrentMember {
 
   /** The state directory belongs to a cluster that the node could not rejoin: only `leave` may clear it. */
   recordFailure(error: unknown): void {
-    this.isLocked = error instanceof ShoalError && error.code === 'locked';
+    this.isLocked = codeOf(error) === 'locked';
     this.resumeError = messageOf(error);
   }
 

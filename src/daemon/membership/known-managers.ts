@@ -1,4 +1,4 @@
-import { ShoalError } from '../../model/errors.js';
+import { codeOf, ShoalError } from '../../model/errors.js';
 import type { RaftStatus } from '../../raft/node.js';
 import type { NodeState } from '../state/state-directory.js';
 
@@ -6,11 +6,10 @@ import type { NodeState } from '../state/state-directory.js';
 const temporaryErrors: ReadonlySet<string> = new Set(['unavailable', 'no-leader', 'overloaded', 'not-a-manager']);
 
 export function isTemporary(error: unknown): boolean {
-  return error instanceof ShoalError && temporaryErrors.has(error.code);
+  return temporaryErrors.has(codeOf(error));
 }
 
-const isRefusal = (error: unknown) =>
-  error instanceof ShoalError && ['forbidden', 'node-removed', 'unauthorized'].includes(error.code);
+const isRefusal = (error: unknown) => ['forbidden', 'node-removed', 'unauthorized'].includes(codeOf(error));
 
 /** The managers that a node can call: the members of the Raft group while it is one of them, else those that were last reported to it. */
 export class KnownManagers {

@@ -1,18 +1,15 @@
 import type { ChannelCredentials } from '@grpc/grpc-js';
-import type { Logger } from 'winston';
-import type { Clock } from '../../model/async/clock.js';
 import { poll } from '../../model/async/poll.js';
 import { messageOf } from '../../model/errors.js';
+import type { Runtime } from '../../model/runtime.js';
 import { callOnce } from '../../security/grpc-calls.js';
 import type { LocalWorker } from './local-worker.js';
 
 /** What is needed to leave a cluster in an orderly way. */
-export interface LeaveContext {
+export interface LeaveContext extends Pick<Runtime, 'clock' | 'log'> {
   /** host:port of the other managers, to be asked in turn. */
   managers: readonly string[];
   credentials: ChannelCredentials;
-  clock: Clock;
-  log: Logger;
 }
 
 const drainTimeout_ms = 5_000; // for a manager to commit the drain

@@ -1,4 +1,5 @@
-import { access, readdir } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { readdir } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import type { Operation } from '../../model/types.js';
@@ -49,11 +50,7 @@ export class RaftLogReader {
     const raft = await raftDirectory(directory);
     const disk = readOnlyDisk(raft);
     const keys = new StateDirectory(dirname(resolve(raft))).certificates;
-    const hasKeys = await access(keys).then(
-      () => true,
-      () => false,
-    );
-    const { dataKeys } = hasKeys ? await loadNodeKeyFile(keys, unlockKey) : { dataKeys: [] };
+    const { dataKeys } = existsSync(keys) ? await loadNodeKeyFile(keys, unlockKey) : { dataKeys: [] };
     if (dataKeys.length > 0) return new RaftLogReader(disk, new KeyRing(dataKeys));
     if (!(await isLogEncrypted(disk))) return new RaftLogReader(disk, undefined);
     throw new ShoalError('not-found', `${raft}: the log is encrypted, and its keys are not in ${keys}`);

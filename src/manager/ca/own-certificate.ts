@@ -1,5 +1,5 @@
 import type { Clock } from '../../model/async/clock.js';
-import { messageOf, ShoalError } from '../../model/errors.js';
+import { codeOf, messageOf, ShoalError } from '../../model/errors.js';
 import type { IssuedCertificate } from '../../model/types.js';
 import { verifyRequest } from '../../security/certificates/authority.js';
 import type { ClientIdentity } from '../../security/certificates/external-ca.js';
@@ -50,8 +50,7 @@ export async function issueOwnCertificate(
       RootCertificatePEM: trust.rootsPEM,
     };
   } catch (error) {
-    if (trust.signer.keyPEM !== '' || (error instanceof ShoalError && error.code === 'failed-precondition'))
-      throw error;
+    if (trust.signer.keyPEM !== '' || codeOf(error) === 'failed-precondition') throw error;
     throw new ShoalError(
       'unavailable',
       `${messageOf(error)}. Only the external CA has the root's key, and this manager's client certificate has expired: let the external CA sign without client certificates until the managers are back`,

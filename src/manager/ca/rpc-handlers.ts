@@ -3,6 +3,8 @@ import { messageOf, ShoalError } from '../../model/errors.js';
 import { valuesOf } from '../../model/generated/unions.js';
 import { newID } from '../../model/ids.js';
 import { hostPart, unmappedIPv4 } from '../../model/network/ip.js';
+import { encryptionCommand, wireGuardProblemOf } from '../../model/network/node-encryption.js';
+import { nodeDisplayName } from '../../model/node/node-names.js';
 import type { Runtime } from '../../model/runtime.js';
 import type {
   CertificateAuthorityHandlers,
@@ -13,6 +15,7 @@ import type {
   Node,
   NodeInit,
   NodeRole,
+  OperationInit,
 } from '../../model/types.js';
 import { type VerifiedRequest, verifyRequest } from '../../security/certificates/authority.js';
 import { parseCertificates } from '../../security/certificates/chain.js';
@@ -22,12 +25,12 @@ import { unaryHandler } from '../../security/grpc-calls.js';
 import type { Identity, IdentityOf } from '../../security/identity.js';
 import { verifyDeparture } from '../../security/join/former-node.js';
 import { isSameToken } from '../../security/join/tokens.js';
+import type { View } from '../../store/view.js';
 import { outdatedBuildError } from '../dispatcher/sessions/node-build.js';
 import { checkJoiningAddress } from '../membership/joining-address.js';
-import { succeedNode } from '../membership/rejoin.js';
+import { membersOf, succeedNode } from '../membership/rejoin.js';
 import { retryOnConflict, updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
 import type { ReplicatedStore } from '../replicated-store/replicated-store.js';
-import { checkJoiningEncryption } from './joining-encryption.js';
 import { issueCertificate, nodeCertificateLifetime_ms, type Validity } from './signer.js';
 import { type InitialisedCluster, initialisedCluster, trustOf } from './trust.js';
 
@@ -91,6 +94,8 @@ function checkLateRenewal(node: Node, presented: ValidityPeriod, now_ms: number)
 /** The certificate authority's service on every manager: the signing key is part of the replicated state. */
 export function certificateAuthorityHandlers(options: CertificateAuthorityOptions): CertificateAuthorityHandlers {
   const { store, identityOf, clientCertificate, isRaftMember, clock, random, log } = options;
+  const propose = (...Operations: OperationInit[]) =>
+    store.propose({ Origin: 'ca', Time: timestamp(clock), Operations });
 
   /** A certificate for what the node is as of entry `validAtIndex`. */
   async function issue(
@@ -142,15 +147,11 @@ export function certificateAuthorityHandlers(options: CertificateAuthorityOption
       CertificateRole: role,
       CertificateExpiry: new Date(validity.now_ms + validity.expiry_ms).toISOString(),
     };
-    const { index } = await store.propose({
-      Origin: 'ca',
-      Time: timestamp(clock),
-      Operations: [
-        // A token that is rotated at this moment must not admit a node any more.
-        { Action: 'check', Kind: 'Cluster', ID: cluster.ID, ExpectedVersion: cluster.Version?.Index ?? 0 },
-        { Action: 'create', ID: nodeID, Node: node },
-      ],
-    });
+    const { index } = await propose(
+      // A token that is rotated at this moment must not admit a node any more.
+      { Action: 'check', Kind: 'Cluster', ID: cluster.ID, ExpectedVersion: cluster.Version?.Index ?? 0 },
+      { Action: 'create', ID: nodeID, Node: node },
+    );
     // Signed only now: who has seen the entry that the certificate names must find the node in the state.
     const subject = { nodeID, role, validAtIndex: index };
     const issued = await issue(cluster, verified, subject, validity).catch(async (error) => {
@@ -183,17 +184,12 @@ export function certificateAuthorityHandlers(options: CertificateAuthorityOption
   async function recordExpiry(nodeID: string, CertificateExpiry: string): Promise<void> {
     const node = (await store.read()).get('Node', nodeID);
     if (node === undefined) return;
-    await store.propose({
-      Origin: 'ca',
-      Time: timestamp(clock),
-      Operations: [updateIfUnchanged('Node', { ...node, CertificateExpiry })],
-    });
+    await propose(updateIfUnchanged('Node', { ...node, CertificateExpiry }));
   }
 
   /** Removes a node whose certificate could not be issued. */
   async function removeUncertifiedNode(nodeID: string): Promise<void> {
-    const Operations = [{ Action: 'remove', Kind: 'Node', ID: nodeID }];
-    await store.propose({ Origin: 'ca', Time: timestamp(clock), Operations }).catch((error) => {
+    await propose({ Action: 'remove', Kind: 'Node', ID: nodeID }).catch((error) => {
       log.warn('could not remove a node that failed to join', { node: nodeID, reason: messageOf(error) });
     });
   }
@@ -233,11 +229,7 @@ export function certificateAuthorityHandlers(options: CertificateAuthorityOption
     const verified = await verifyRequest(requestPEM);
     const issued = await issue(cluster, verified, { nodeID, role, validAtIndex: asOf }, validity);
     const renewed: Node = { ...node, CertificateRole: role, CertificateExpiry: expiryOfCertificate(issued) };
-    await store.propose({
-      Origin: 'ca',
-      Time: timestamp(clock),
-      Operations: [updateIfUnchanged('Node', renewed)],
-    });
+    await propose(updateIfUnchanged('Node', renewed));
     if (outsideValidity === undefined) log.info('certificate renewed', { node: nodeID, role });
     else {
       const before = describePeriod(outsideValidity, validity.now_ms);
@@ -272,4 +264,19 @@ export function certificateAuthorityHandlers(options: CertificateAuthorityOption
     Join: unaryHandler((request, call) => retryOnConflict(() => join(request, unmappedIPv4(hostPart(call.getPeer()))))),
     Renew: unaryHandler((request, call) => renewOnce(identityOf(call), request.SigningRequestPEM)),
   };
+}
+
+/** Throws `failed-precondition` if node encryption would cut the joining machine off from all others, or would wait for it for ever. */
+export function checkJoiningEncryption({ WireGuardProblem = '' }: JoinRequest, view: View): void {
+  if (!view.cluster()?.NodeEncryption) return;
+  const refusal = (who: string, problem: string, when: string) =>
+    new ShoalError(
+      'failed-precondition',
+      `this cluster encrypts the traffic between its nodes, but ${who} cannot use WireGuard: ${problem}. Fix that and join again${when}. ` +
+        `To allow clear text instead, run on a manager: ${encryptionCommand('off')}`,
+    );
+  if (WireGuardProblem !== '') throw refusal('this machine', WireGuardProblem.slice(0, 1_000), '');
+  const [first, second] = membersOf(view);
+  if (first && !second && wireGuardProblemOf(first) !== '')
+    throw refusal(`its manager ${nodeDisplayName(first)}`, wireGuardProblemOf(first), ' a minute later');
 }

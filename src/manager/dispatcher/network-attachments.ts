@@ -1,19 +1,17 @@
 import { isIP } from 'node:net';
-import { type Clock, timestamp } from '../../model/async/clock.js';
+import { timestamp } from '../../model/async/clock.js';
 import { ShoalError } from '../../model/errors.js';
 import { newID } from '../../model/ids.js';
 import { addressPart, familyOf, parseIP } from '../../model/network/ip.js';
-import type { Random } from '../../model/random.js';
+import type { Runtime } from '../../model/runtime.js';
 import { isNetworkAttachment } from '../../model/task/network-attachment.js';
 import { isFinal } from '../../model/task/task-states.js';
 import type { AttachNetworkRequest, AttachNetworkResponse, OperationInit, Task } from '../../model/types.js';
 import type { Commit, Proposer, View } from '../../store/view.js';
 
-export interface NetworkAttachmentsOptions {
+export interface NetworkAttachmentsOptions extends Pick<Runtime, 'clock' | 'random'> {
   store: View & { watch(call: (commit: Commit) => void): () => void };
   proposer: Proposer;
-  clock: Clock;
-  random: Random;
   checkServing(): void;
 }
 

@@ -28,7 +28,7 @@ const ipv6Prefix = 64;
 /** The pool of a cluster that was initialised without one. */
 const defaultPool = '10.0.0.0/8';
 /** Where subnets come from when hosts use all of the default pool. Engines take none of the first for networks of their own. */
-const sparePools = ['172.16.0.0/16', '192.168.0.0/16'].map((cidr) => parseCIDR(cidr)!.block);
+const sparePools = parseBlocks(['172.16.0.0/16', '192.168.0.0/16']);
 
 /**
  * The IPAM configuration of a new network: as requested, and for the rest the next subnets of the cluster's pools that no network, tunnel or

@@ -1,9 +1,9 @@
 import type { Runtime } from '../../model/runtime.js';
-import type { LoadReport, LoadRequest, Node, Task } from '../../model/types.js';
+import { isAttachedToHost } from '../../model/service/service-networks.js';
+import type { LoadReport, LoadRequest, Node, ServerWatch, Task } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import { containerOf, NodePolls, usageByTask } from './node-polls.js';
 import type { NodeLoadSource } from './node-usage-client.js';
-import { serverWatchesByNode } from './server-watches.js';
 import type { LoadExtra, LoadSource, ServiceLoad } from './service-load.js';
 import { ServiceMeasurement } from './service-measurement.js';
 
@@ -47,12 +47,11 @@ export class LoadMonitor implements LoadSource {
 
   of(serviceID: string, extras: readonly LoadExtra[] = []): ServiceLoad {
     const now_ms = this.options.clock.monotonic();
-    const service = this.services.get(serviceID) ?? {
+    const service = this.services.getOrInsertComputed(serviceID, () => ({
       measurement: new ServiceMeasurement(),
       askedAt_ms: 0,
       extras: new Map(),
-    };
-    this.services.set(serviceID, service);
+    }));
     service.askedAt_ms = now_ms;
     for (const extra of extras) service.extras.set(extra, now_ms);
     if (this.cancelNext === undefined) this.poll();
@@ -141,4 +140,30 @@ export class LoadMonitor implements LoadSource {
       });
     }
   }
+}
+
+/** What to ask the nodes that run these services, or have run them, about the servers that they use. */
+function serverWatchesByNode(
+  view: View,
+  serviceIDs: readonly string[],
+  failingIDs: readonly string[],
+): Map<string, ServerWatch[]> {
+  const byNode = new Map<string, ServerWatch[]>();
+  for (const { ID, Spec, Endpoint } of serviceIDs.flatMap((id) => view.get('Service', id) ?? [])) {
+    // Its sockets are those of the whole machine.
+    if (isAttachedToHost(Spec)) continue;
+    for (const [nodeID, tasks] of Map.groupBy(view.tasksOfService(ID), ({ NodeID }) => NodeID)) {
+      const running = tasks.filter(({ Status }) => Status?.State === 'running');
+      // The replicas of one release use the same servers.
+      const read = [...new Map(running.map((task) => [task.SpecVersion, task])).values()];
+      byNode.getOrInsert(nodeID, []).push({
+        ServiceID: ID,
+        Containers: read.map(containerOf),
+        Subnets: read.flatMap((task) => task.NetworksAttachments.flatMap(({ Addresses }) => Addresses)),
+        PublishedPorts: Endpoint?.Ports.map(({ PublishedPort }) => PublishedPort) ?? [],
+        IsFailing: failingIDs.includes(ID),
+      });
+    }
+  }
+  return byNode;
 }

@@ -26,8 +26,7 @@ export class NodePolls<Source extends { close(): void }> {
 
   /** Leaves out a node that is still being asked, so one that is slow delays no other that is connected. Resolves with false if `call` fails. */
   async ask(node: Node, call: (source: Source) => Promise<void>): Promise<boolean> {
-    const polled = this.nodes.get(node.ID) ?? { isBusy: false };
-    this.nodes.set(node.ID, polled);
+    const polled = this.nodes.getOrInsert(node.ID, { isBusy: false });
     if (polled.isBusy) return true;
     polled.isBusy = true;
     try {

@@ -63,8 +63,7 @@ export class UsageMonitor {
   /** The result stops it. */
   watch(watcher: UsageWatcher): () => void {
     const { schedule = liveSchedule } = watcher;
-    const loop = this.loops.get(schedule) ?? new PollLoop(this.options, schedule);
-    this.loops.set(schedule, loop);
+    const loop = this.loops.getOrInsertComputed(schedule, () => new PollLoop(this.options, schedule));
     loop.watchers.set(watcher, 0);
     loop.wake();
     return () => {

@@ -1,12 +1,10 @@
 import { createSocket, type Socket as UdpSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { createServer, type Server, type Socket } from 'node:net';
-import type { Logger } from 'winston';
-import type { Clock } from '../../model/async/clock.js';
 import { messageOf } from '../../model/errors.js';
 import { contains, formatIP, parseIP } from '../../model/network/ip.js';
 import { type Subnet, segmentsOf } from '../../model/network/subnets.js';
-import type { NodeLimitations } from '../../model/node/node-limitations.js';
+import type { Runtime } from '../../model/runtime.js';
 import type { Network } from '../../model/types.js';
 import { machineAddresses } from '../host/machine-addresses.js';
 import type { NetworkTopology } from '../routes/network-table.js';
@@ -27,11 +25,8 @@ import { gatewayDnsPort } from './resolv-conf.js';
 import { encodeTcpMessage, TcpMessageReader } from './tcp-messages.js';
 import { passThrough } from './upstream.js';
 
-export interface DnsServerOptions {
+export interface DnsServerOptions extends Pick<Runtime, 'clock' | 'log' | 'limitations'> {
   forwarder: Forwarder;
-  clock: Clock;
-  log: Logger;
-  limitations?: NodeLimitations | undefined;
   /** `gatewayDnsPort` when left out. */
   port?: number;
   /** Whether to answer over UDP only: a TCP port cannot be shared with the daemon that this server replaces. */

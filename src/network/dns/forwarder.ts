@@ -1,6 +1,5 @@
 import { connect } from 'node:net';
-import type { Clock } from '../../model/async/clock.js';
-import type { Random } from '../../model/random.js';
+import type { Runtime } from '../../model/runtime.js';
 import { dnsPort, nameservers_max } from './resolv-conf.js';
 import { encodeTcpMessage, TcpMessageReader } from './tcp-messages.js';
 import { isAnswerTo, Upstream } from './upstream.js';
@@ -19,11 +18,9 @@ const pendingPerClient_max = 1_024; // as Docker
 /** SERVFAIL and REFUSED, after which Docker tries another server (RFC 1035, 4.1.1). */
 const retriableCodes: ReadonlySet<number> = new Set([2, 5]);
 
-export interface ForwarderOptions {
+export interface ForwarderOptions extends Pick<Runtime, 'clock' | 'random'> {
   /** The node's current name servers. */
   nameservers(): Promise<readonly string[]>;
-  clock: Clock;
-  random: Random;
   /** 53 when left out; tests use another. */
   port?: number;
 }

@@ -1,11 +1,8 @@
 import { createSocket, type Socket } from 'node:dgram';
 import { isIPv6 } from 'node:net';
-import type { Clock } from '../../model/async/clock.js';
-import type { Random } from '../../model/random.js';
+import type { Runtime } from '../../model/runtime.js';
 
-export interface UpstreamOptions {
-  clock: Clock;
-  random: Random;
+export interface UpstreamOptions extends Pick<Runtime, 'clock' | 'random'> {
   port: number;
 }
 

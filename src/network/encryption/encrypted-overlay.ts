@@ -1,27 +1,23 @@
-import type { Logger } from 'winston';
 import { messageOf } from '../../model/errors.js';
 import { isEncrypted } from '../../model/network/encrypted-networks.js';
-import type { NodeLimitations } from '../../model/node/node-limitations.js';
+import type { Runtime } from '../../model/runtime.js';
 import type { Network } from '../../model/types.js';
 import { encryptedTunnel } from '../kernel/identifiers.js';
 import type { ObservedState, ObservedTunnel } from '../kernel/observed-state.js';
+import { missingCommands, sysctlDifferences } from '../kernel/verify.js';
 import { applyTunnel } from '../overlay/apply-tunnel.js';
 import { type DesiredTunnel, desiredEncryptedTunnel } from '../overlay/desired-tunnels.js';
-import { diffCommands } from '../overlay/ip-commands.js';
 import { tunnelDeviceMTU } from '../overlay/mtu.js';
-import { sysctlsFor } from '../overlay/sysctls.js';
 import type { NetworkTopology } from '../routes/network-table.js';
 import type { KernelTools } from '../tools/kernel-tools.js';
 import { encryptedPort, encryptingPeers } from './encrypting-peers.js';
 import { type Encryption, removeXfrmConfig } from './encryption.js';
 
-export interface EncryptedOverlayOptions {
+export interface EncryptedOverlayOptions extends Pick<Runtime, 'log' | 'limitations'> {
   nodeID: string;
   tools: KernelTools;
   /** Left out if this kernel does not support IPsec. */
   encryption?: Encryption | undefined;
-  log: Logger;
-  limitations?: NodeLimitations | undefined;
 }
 
 /** What the tunnel's desired state is computed from. */
@@ -96,17 +92,11 @@ export class EncryptedOverlay {
     const { encryption, tools } = this.options;
     if (encryption !== undefined && encryption.isEnabled === undefined) return [];
     const desired = this.desired(inputs, observed);
-    const { ip, bridge } = diffCommands(desired, observed.encrypted);
-    const lines = [...ip.map((line) => `ip ${line}`), ...bridge.map((line) => `bridge ${line}`)];
-    const differences = lines.map((line) => `not applied: ${line}`);
-    if (encryption !== undefined) differences.push(...(await encryption.differences(inputs.topology)));
-    if (desired.tunnel !== undefined) {
-      for (const [path, value] of sysctlsFor(desired, false)) {
-        const found = tools.sysctl(path);
-        if (found !== undefined && found !== value) differences.push(`${path} is ${found}, not ${value}`);
-      }
-    }
-    return differences;
+    return [
+      ...missingCommands(desired, observed.encrypted),
+      ...((await encryption?.differences(inputs.topology)) ?? []),
+      ...sysctlDifferences(desired, false, tools),
+    ];
   }
 
   /** Removes the tunnel, also that of a former daemon. Throws what the tools throw. */

@@ -1,7 +1,7 @@
-import type { Logger } from 'winston';
 import { messageOf, ShoalError } from '../../model/errors.js';
-import type { Random } from '../../model/random.js';
+import type { Runtime } from '../../model/runtime.js';
 import type { DataPathKey, NetworkPeer } from '../../model/types.js';
+import { runBatch } from '../overlay/apply-tunnel.js';
 import type { NetworkTopology } from '../routes/network-table.js';
 import type { KernelTools } from '../tools/kernel-tools.js';
 import { encryptedPort, encryptingPeers } from './encrypting-peers.js';
@@ -10,13 +10,11 @@ import { observeXfrmConfig } from './observed-xfrm.js';
 import type { IPsecEndpoint } from './security-associations.js';
 import { desiredXfrmConfig, emptyXfrmConfig, redactKeys, type XfrmConfig, xfrmCommands } from './xfrm-config.js';
 
-export interface EncryptionOptions {
+export interface EncryptionOptions extends Pick<Runtime, 'random' | 'log'> {
   nodeID: string;
   tools: KernelTools;
   /** The epoch of the states in the kernel, or a new one; see NodeEncryption. */
   epoch: number;
-  random: Random;
-  log: Logger;
 }
 
 /** Keeps the kernel's IPsec states and policies in sync: they encrypt the tunnel of encrypted networks, and drop everything else on its port. */
@@ -131,9 +129,8 @@ export async function removeXfrmConfig(tools: KernelTools): Promise<boolean> {
 
 /** Keys are passed on standard input, where no process list shows them. */
 async function runXfrmCommands(lines: readonly string[], tools: KernelTools): Promise<void> {
-  if (lines.length === 0) return;
   try {
-    await tools.run('ip', ['-force', '-batch', '-'], `${lines.join('\n')}\n`);
+    await runBatch('ip', lines, tools);
   } catch (error) {
     throw new ShoalError('unavailable', redactKeys(messageOf(error)));
   }

@@ -1,5 +1,3 @@
-import type { Logger } from 'winston';
-import type { Clock } from '../../model/async/clock.js';
 import { messageOf } from '../../model/errors.js';
 import {
   type AddressBlock,
@@ -10,7 +8,7 @@ import {
   overlap,
   parseBlocks,
 } from '../../model/network/ip.js';
-import type { NodeLimitations } from '../../model/node/node-limitations.js';
+import type { Runtime } from '../../model/runtime.js';
 import { gatewayDnsPort } from '../dns/resolv-conf.js';
 import {
   acceptMark,
@@ -36,7 +34,7 @@ import { type BlockedPort, type ClusterPorts, findBlockedPorts, findPortsClosedT
 import { parseIptables } from './parse-iptables.js';
 import { parseNft } from './parse-nft.js';
 
-export interface HostFirewallOptions {
+export interface HostFirewallOptions extends Pick<Runtime, 'clock' | 'log' | 'limitations'> {
   /** Used read-only. */
   tools: KernelTools;
   /** The subnets (CIDR) of the nodes' current tunnel addresses. */
@@ -49,9 +47,6 @@ export interface HostFirewallOptions {
   http?: { ports(): readonly number[]; onClosed(ports: readonly BlockedPort[]): void };
   /** Differs once firewall rules have changed; undefined, or left out, while that is not known. */
   changes?: () => number | undefined;
-  clock: Clock;
-  log: Logger;
-  limitations?: NodeLimitations | undefined;
 }
 
 /** Listing starts a process for each table. */

@@ -1,4 +1,4 @@
-import { type AddressBlock, contains, parseCIDR, prefixLength } from '../../model/network/ip.js';
+import { type AddressBlock, contains, parseBlocks, parseCIDR, prefixLength } from '../../model/network/ip.js';
 import {
   directRouteProtocol,
   encryptedTunnel,
@@ -33,9 +33,7 @@ const unusedTypes = new Set(['broadcast', 'multicast', 'anycast', 'throw', 'nat'
 const otherTypes = new Set(['local', 'unicast', 'unreachable', 'blackhole', 'prohibit']);
 
 /** Loopback, IPv6 addresses of one link, and multicast: every host has them. */
-const universalSubnets = ['127.0.0.0/8', '224.0.0.0/4', '::1/128', 'fe80::/10', 'ff00::/8'].map(
-  (cidr) => parseCIDR(cidr)!.block,
-);
+const universalSubnets = parseBlocks(['127.0.0.0/8', '224.0.0.0/4', '::1/128', 'fe80::/10', 'ff00::/8']);
 
 /** Shorter prefixes are parts of a default route: VPNs split it in two or more (`0.0.0.0/1`, `2000::/3`). */
 const prefix_min = 8;

@@ -5,6 +5,7 @@ import {
   familyOf,
   lastAddress,
   overlap,
+  parseBlocks,
   parseCIDR,
 } from '../../model/network/ip.js';
 import type { HostRoute } from './host-routes.js';
@@ -15,9 +16,7 @@ export const subnets_max = 256;
 const collected_max = 4_096;
 
 /** Private address blocks (RFC 1918, RFC 4193). */
-const privateBlocks = ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', 'fd00::/8'].map(
-  (cidr) => parseCIDR(cidr)!.block,
-);
+const privateBlocks = parseBlocks(['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', 'fd00::/8']);
 /** Shared address space (RFC 6598). VPNs such as Tailscale give each host a single address out of any part of it. */
 const sharedBlock = parseCIDR('100.64.0.0/10')!.block;
 

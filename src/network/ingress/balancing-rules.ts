@@ -66,7 +66,7 @@ function groupPorts(routes: readonly Route[], view: PeerView): BalancedPort[][] 
     const key = ranges.has(route.ServiceID)
       ? `${route.ServiceID} ${route.Protocol} ${targets.map(({ taskID }) => taskID)}`
       : `${route.Protocol}/${route.PublishedPort}`;
-    if (!groups.get(key)?.push({ route, targets })) groups.set(key, [{ route, targets }]);
+    groups.getOrInsert(key, []).push({ route, targets });
   }
   return [...groups.values()].map((group) => group.sort((a, b) => a.route.PublishedPort - b.route.PublishedPort));
 }

@@ -15,9 +15,16 @@ import {
   tunnelMAC,
   virtualIPFlag,
 } from '../kernel/identifiers.js';
-import { anyTunnel, oneOrSet, ourConnections, preroutingHook, virtualIPRule } from '../kernel/nft-expressions.js';
+import {
+  anyTunnel,
+  oneOrSet,
+  ourConnections,
+  preroutingHook,
+  quoted,
+  virtualIPRule,
+} from '../kernel/nft-expressions.js';
 import { otherPeers } from '../routes/network-table.js';
-import { formatMark, type RuleChain } from '../tools/nft-ruleset.js';
+import { formatMark, type RuleChain, setOf } from '../tools/nft-ruleset.js';
 import { balancingElements } from './balancing-rules.js';
 import type { DirectRoutingRules } from './direct-routing/direct-routing-rules.js';
 import type { DirectPeers } from './direct-routing/layer2-peers.js';
@@ -105,11 +112,8 @@ export function ingressElements(ingress: IngressConfig, nodes: PeerView) {
   const chains = new Map<string, RuleChain>([...starting.chains, ...ending.chains, ...balanced.chains]);
   const others = otherPeers(nodes, nodes.nodeID);
   const pairs = pairAddressNumbers(nodes.direct);
-  const setOf = (type: string, elements: Map<string, string>) =>
-    ({ kind: 'set', type: `type ${type}`, elements }) as const;
   const mapOf = (type: string, elements: ReadonlyMap<string, string>) => ({ kind: 'map', type, elements }) as const;
   const containerByPort = 'type inet_proto . inet_service : ipv4_addr . inet_service';
-  const bridges = (names: readonly string[]) => new Map(names.map((name) => [`"${name}"`, '']));
   const sets = {
     ports: mapOf('type inet_proto . inet_service : verdict', ports),
     refused: mapOf('type inet_service : counter', refused),
@@ -132,9 +136,12 @@ export function ingressElements(ingress: IngressConfig, nodes: PeerView) {
       new Map(others.map(({ Number: number }) => [tunnelMAC(number), String(number)])),
     ),
     /** Pair addresses of peers on the link, those of them that are for probes, and the node that a packet to one came through. */
-    pairs: setOf('ipv4_addr', new Map(pairs.map(([address]) => [address, '']))),
-    asked: setOf('ipv4_addr', new Map(probeAddresses(nodes.direct).map((address) => [address, '']))),
-    link_macs: setOf('ether_addr', new Map([...(nodes.direct?.link.macs?.values() ?? [])].map((mac) => [mac, '']))),
+    pairs: setOf(
+      'ipv4_addr',
+      pairs.map(([address]) => address),
+    ),
+    asked: setOf('ipv4_addr', probeAddresses(nodes.direct)),
+    link_macs: setOf('ether_addr', nodes.direct?.link.macs?.values() ?? []),
     pair_marks: mapOf(
       'type ipv4_addr : mark',
       new Map(pairs.map(([address, number]) => [address, formatMark(directReplyTable(number))])),
@@ -144,13 +151,13 @@ export function ingressElements(ingress: IngressConfig, nodes: PeerView) {
       new Map(pairs.map(([address, number]) => [address, String(number)])),
     ),
     /** Destinations that must see this node's address instead of the client's. */
-    plain: setOf('ipv4_addr . inet_service', plain),
-    engine: setOf('ifname', bridges(ingress.engineBridges)),
-    hiding_bridges: setOf('ifname', bridges(ingress.snatBridges)),
-    ending_ports: setOf('ipv4_addr . inet_service', ending.ports),
-    ending_addresses: setOf('ipv4_addr', ending.addresses),
-    starting_ports: setOf('ipv4_addr . inet_service', starting.ports),
-    starting_addresses: setOf('ipv4_addr', starting.addresses),
+    plain: setOf('ipv4_addr . inet_service', plain.keys()),
+    engine: setOf('ifname', ingress.engineBridges.map(quoted)),
+    hiding_bridges: setOf('ifname', ingress.snatBridges.map(quoted)),
+    ending_ports: setOf('ipv4_addr . inet_service', ending.ports.keys()),
+    ending_addresses: setOf('ipv4_addr', ending.addresses.keys()),
+    starting_ports: setOf('ipv4_addr . inet_service', starting.ports.keys()),
+    starting_addresses: setOf('ipv4_addr', starting.addresses.keys()),
   };
   if (!ingress.isReceiveOnly) return { counters, chains, sets };
   // Old versions of nft swap the bytes of a zone in a map, so each zone gets a chain.
@@ -169,43 +176,41 @@ function probeAddresses(direct: DirectPeers | undefined): string[] {
 }
 
 /** A task that has moved to another port keeps its former one for a while, but not against a service that publishes it. */
-function unboundPorts({ routes, otherRoutes = [], containerPorts = [] }: IngressConfig): Map<string, string> {
-  const ports = new Map(containerPorts.map((port) => [port, '']));
+function unboundPorts({ routes, otherRoutes = [], containerPorts = [] }: IngressConfig): Set<string> {
+  const ports = new Set(containerPorts);
   if (ports.size === 0) return ports;
   for (const { Protocol, PublishedPort } of [...routes, ...otherRoutes]) ports.delete(`${Protocol} . ${PublishedPort}`);
   return ports;
 }
 
-function portsAtAddresses(ports: Iterable<[id: string, address: string]>): Map<string, string> {
-  return new Map([...ports].map(([id, address]) => [`${address} . ${id.replace('/', ' . ')}`, '']));
+function portsAtAddresses(ports: Iterable<[id: string, address: string]>): string[] {
+  return [...ports].map(([id, address]) => `${address} . ${id.replace('/', ' . ')}`);
 }
 
 /** Clients of a shadowed port belong to the service that publishes it. */
-function boundPorts({ boundPorts: ports, shadowed }: IngressConfig): Map<string, string> {
+function boundPorts({ boundPorts: ports, shadowed }: IngressConfig): string[] {
   return portsAtAddresses([...(ports ?? [])].filter(([id]) => !shadowed?.has(id)));
 }
 
 /** Of the containers that local DNAT leads to. */
-function taskAddresses({ localDnat, tunnelOnlyDnat, containerPorts = [] }: IngressConfig): Map<string, string> {
+function taskAddresses({ localDnat, tunnelOnlyDnat, containerPorts = [] }: IngressConfig): string[] {
   const targets = [...containerPorts.map((port) => localDnat.get(port)!), ...(tunnelOnlyDnat?.values() ?? [])];
-  return new Map(targets.map((target) => [target.slice(0, target.indexOf(' ')), '']));
+  return targets.map((target) => target.slice(0, target.indexOf(' ')));
 }
 
 /** `<address> . <protocol> . <port>` of the containers behind ports that are not local-only. */
-function publicTasks({ localDnat, containerPorts = [] }: IngressConfig): Map<string, string> {
-  return new Map(
-    containerPorts.map((key) => {
-      const [protocol, [address, port]] = [key.split(' ')[0], localDnat.get(key)!.split(' . ')];
-      return [`${address} . ${protocol} . ${port}`, ''];
-    }),
-  );
+function publicTasks({ localDnat, containerPorts = [] }: IngressConfig): string[] {
+  return containerPorts.map((key) => {
+    const [protocol, [address, port]] = [key.split(' ')[0], localDnat.get(key)!.split(' . ')];
+    return `${address} . ${protocol} . ${port}`;
+  });
 }
 
 /** Ports that only loopback clients may use: those published there, and those that the engine has bound there for tasks. */
-function loopbackPorts({ routes, tunnelOnlyDnat }: IngressConfig): Map<string, string> {
+function loopbackPorts({ routes, tunnelOnlyDnat }: IngressConfig): string[] {
   const published = routes.filter(({ HostIPs }) => HostIPs.some((address) => address.startsWith('127.')));
   const ports = published.map(({ Protocol, PublishedPort }) => `${Protocol} . ${PublishedPort}`);
-  return new Map([...ports, ...(tunnelOnlyDnat?.keys() ?? [])].map((port) => [port, '']));
+  return [...ports, ...(tunnelOnlyDnat?.keys() ?? [])];
 }
 
 /** Pair addresses, to which peers on the link send packets outside the tunnel, with the number of each peer. */

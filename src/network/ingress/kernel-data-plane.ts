@@ -1,6 +1,6 @@
 import { ShoalError } from '../../model/errors.js';
 import type { Route } from '../../model/types.js';
-import type { DataPlane, ShadowedPorts } from '../data-plane.js';
+import type { DataPlane, RouteFailure, ShadowedPorts } from '../data-plane.js';
 import type { KernelNetworks } from '../kernel/kernel-networks.js';
 
 /** A data plane that listens on published ports itself, and reports which ones it could bind. */
@@ -39,7 +39,7 @@ export class KernelDataPlane implements DataPlane {
     routes: readonly Route[],
     shadowed: ShadowedPorts = new Map(),
     httpBackends: readonly Route[] = [],
-  ): Promise<{ failed: readonly { routeID: string; reason: string }[] }> {
+  ): Promise<{ failed: readonly RouteFailure[] }> {
     const isFirst = this.routes === undefined;
     this.routes = routes;
     this.shadowed = shadowed;

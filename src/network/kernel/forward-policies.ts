@@ -3,6 +3,7 @@ import { type AddressFamily, contains, formatBlock, parseIP } from '../../model/
 import { segmentsOf, subnetsOf } from '../../model/network/subnets.js';
 import type { Runtime } from '../../model/runtime.js';
 import type { Network } from '../../model/types.js';
+import { runBatch } from '../overlay/apply-tunnel.js';
 import type { KernelTools } from '../tools/kernel-tools.js';
 import { formatMark } from '../tools/nft-ruleset.js';
 import { acceptMark, markMask } from './identifiers.js';
@@ -111,7 +112,7 @@ export class ForwardPolicies {
     try {
       const found = this.applied === undefined || isResync ? await this.observe() : this.applied;
       this.applied = undefined;
-      await this.run(forwardPolicyCommands(desired, found));
+      await runBatch('ip', forwardPolicyCommands(desired, found), this.options.tools);
       this.applied = desired;
       this.failure = '';
     } catch (error) {
@@ -134,14 +135,10 @@ export class ForwardPolicies {
   async remove(): Promise<void> {
     this.applied = undefined;
     const found = await this.observe().catch(() => []); // a kernel without them
-    await this.run(forwardPolicyCommands([], found)).catch(() => {});
+    await runBatch('ip', forwardPolicyCommands([], found), this.options.tools).catch(() => {});
   }
 
   private async observe(): Promise<ForwardPolicy[]> {
     return parseForwardPolicies(await this.options.tools.run('ip', ['xfrm', 'policy', 'list']));
-  }
-
-  private async run(lines: readonly string[]): Promise<void> {
-    if (lines.length > 0) await this.options.tools.run('ip', ['-force', '-batch', '-'], `${lines.join('\n')}\n`);
   }
 }

@@ -28,10 +28,7 @@ const gather_ms = 1_000;
 /** The requests that one synchronisation covers. */
 class Round {
   scope: SyncScope = 'changes';
-  end = () => {};
-  readonly ended = new Promise<void>((resolve) => {
-    this.end = resolve;
-  });
+  readonly ended = Promise.withResolvers<void>();
 }
 
 /** Runs one synchronisation at a time, which covers all requests that came meanwhile, and a full one after changes and periodically. */
@@ -58,7 +55,7 @@ export class SyncLoop {
     this.latest = this.pending;
     if (scopes.indexOf(work) > scopes.indexOf(this.pending.scope)) this.pending.scope = work;
     this.running ??= this.runExclusively(() => this.run());
-    return this.latest.ended;
+    return this.latest.ended.promise;
   }
 
   /** The kernel's state has changed, possibly by another program: it is read again soon. */
@@ -70,7 +67,7 @@ export class SyncLoop {
 
   /** Resolves once the requests made so far are done. */
   async whenDone(): Promise<void> {
-    await this.latest?.ended;
+    await this.latest?.ended.promise;
   }
 
   /** One at a time: a half-applied change must not be taken for the kernel's state. */
@@ -96,9 +93,9 @@ export class SyncLoop {
       if (scope === 'all') this.readAt_ms = now_ms;
       this.changedAt_ms = scope === 'all' ? undefined : (this.changedAt_ms ?? now_ms);
       await this.options.sync(scope);
-      round.end();
+      round.ended.resolve();
     }
-    this.pending?.end(); // closed
+    this.pending?.ended.resolve(); // closed
     // At once: a request from now on needs another run.
     this.running = undefined;
     this.scheduleResync();

@@ -1,3 +1,4 @@
+import type { DesiredTunnel } from '../overlay/desired-tunnels.js';
 import { diffCommands } from '../overlay/ip-commands.js';
 import { sysctlsFor } from '../overlay/sysctls.js';
 import type { KernelTools } from '../tools/kernel-tools.js';
@@ -5,7 +6,7 @@ import { findDifference, parseNftListing } from '../tools/nft-listing.js';
 import { type Ruleset, renderRuleset } from '../tools/nft-ruleset.js';
 import type { DesiredState } from './desired-state.js';
 import { comparisonTableName, tableName } from './identifiers.js';
-import type { ObservedState } from './observed-state.js';
+import type { ObservedState, ObservedTunnel } from './observed-state.js';
 
 /**
  * The differences between the desired and the observed state, a line each. Unlike the resync every few seconds it compares the text of every rule:
@@ -16,20 +17,26 @@ export async function findDifferences(
   actual: ObservedState,
   tools: KernelTools,
 ): Promise<string[]> {
-  const { ip, bridge } = diffCommands(desired.tunnel, actual);
-  const lines = [...ip.map((line) => `ip ${line}`), ...bridge.map((line) => `bridge ${line}`)].map(
-    (line) => `not applied: ${line}`,
-  );
-  lines.push(...actual.bypassing.map((setting) => `not applied: link set ${setting} 1`));
-  lines.push(...(await tableDifferences('ip', desired.rules?.ipv4, tools)));
-  lines.push(...(await tableDifferences('ip6', desired.rules?.ipv6, tools)));
-  if (desired.tunnel.tunnel !== undefined) {
-    for (const [path, value] of sysctlsFor(desired.tunnel, desired.balancesPorts)) {
-      const found = tools.sysctl(path);
-      if (found !== undefined && found !== value) lines.push(`${path} is ${found}, not ${value}`);
-    }
-  }
-  return lines;
+  return [
+    ...missingCommands(desired.tunnel, actual),
+    ...actual.bypassing.map((setting) => `not applied: link set ${setting} 1`),
+    ...(await tableDifferences('ip', desired.rules?.ipv4, tools)),
+    ...(await tableDifferences('ip6', desired.rules?.ipv6, tools)),
+    ...sysctlDifferences(desired.tunnel, desired.balancesPorts, tools),
+  ];
+}
+
+export function missingCommands(desired: DesiredTunnel, actual: ObservedTunnel): string[] {
+  const { ip, bridge } = diffCommands(desired, actual);
+  return [...ip.map((line) => `not applied: ip ${line}`), ...bridge.map((line) => `not applied: bridge ${line}`)];
+}
+
+export function sysctlDifferences(desired: DesiredTunnel, balancesPorts: boolean, tools: KernelTools): string[] {
+  if (desired.tunnel === undefined) return [];
+  return [...sysctlsFor(desired, balancesPorts)].flatMap(([path, value]) => {
+    const found = tools.sysctl(path);
+    return found === undefined || found === value ? [] : `${path} is ${found}, not ${value}`;
+  });
 }
 
 async function tableDifferences(

@@ -129,9 +129,9 @@ function neighbourCommands(desired: DesiredTunnel, { neighbours }: ObservedTunne
     ...[...neighbours.keys()]
       .filter((address) => !expected.has(address))
       .map((address) => `neigh del ${address} dev ${device}`),
-    ...[...expected]
-      .filter(([address, mac]) => neighbours.get(address) !== mac)
-      .map(([address, mac]) => `neigh replace ${address} lladdr ${mac} dev ${device} nud permanent`),
+    ...changedEntries(neighbours, expected).map(
+      ([address, mac]) => `neigh replace ${address} lladdr ${mac} dev ${device} nud permanent`,
+    ),
   ];
 }
 
@@ -142,9 +142,9 @@ function forwardingCommands({ peers, via: { device } }: DesiredTunnel, { forward
   const expected = forwardingOf(peers);
   return [
     ...[...forwarding.keys()].filter((mac) => !expected.has(mac)).map((mac) => `fdb del ${mac} dev ${device} self`),
-    ...[...expected]
-      .filter(([mac, underlay]) => forwarding.get(mac) !== underlay)
-      .map(([mac, underlay]) => `fdb replace ${mac} dev ${device} dst ${underlay} self permanent`),
+    ...changedEntries(forwarding, expected).map(
+      ([mac, underlay]) => `fdb replace ${mac} dev ${device} dst ${underlay} self permanent`,
+    ),
   ];
 }
 
@@ -184,8 +184,8 @@ function routeCommands(desired: DesiredTunnel, { routes }: ObservedTunnel, repla
 
 function proxyCommands({ neighbourProxies: expected }: DesiredTunnel, { neighbourProxies }: ObservedTunnel): string[] {
   return [
-    ...[...neighbourProxies].filter((proxy) => !expected.has(proxy)).map((proxy) => `neigh del proxy ${proxy}`),
-    ...[...expected].filter((proxy) => !neighbourProxies.has(proxy)).map((proxy) => `neigh add proxy ${proxy}`),
+    ...[...neighbourProxies.difference(expected)].map((proxy) => `neigh del proxy ${proxy}`),
+    ...[...expected.difference(neighbourProxies)].map((proxy) => `neigh add proxy ${proxy}`),
   ];
 }
 
@@ -197,26 +197,26 @@ function replyRouteCommands(
     ...[...replyRoutes.keys()]
       .filter((table) => !expected.has(table))
       .map((table) => `route del default dev ${device} table ${table}`),
-    ...[...expected]
-      .filter(([table, gateway]) => replyRoutes.get(table) !== gateway)
-      .map(([table, gateway]) => `route replace default via ${gateway} dev ${device} onlink table ${table}`),
+    ...changedEntries(replyRoutes, expected).map(
+      ([table, gateway]) => `route replace default via ${gateway} dev ${device} onlink table ${table}`,
+    ),
   ];
 }
 
 function replyRuleCommands({ replyRules: expected }: DesiredTunnel, { replyRules }: ObservedTunnel): string[] {
   return [
-    ...[...replyRules].filter((rule) => !expected.has(rule)).map((rule) => `rule del ${rule}`),
-    ...[...expected].filter((rule) => !replyRules.has(rule)).map((rule) => `rule add ${rule}`),
+    ...[...replyRules.difference(expected)].map((rule) => `rule del ${rule}`),
+    ...[...expected.difference(replyRules)].map((rule) => `rule add ${rule}`),
   ];
 }
 
 /** Stale routes are deleted first: with two routes to one address, `route del` might remove the new one. */
 function directRouteCommands({ directRoutes: expected }: DesiredTunnel, { directRoutes }: ObservedTunnel): string[] {
   return [
-    ...[...directRoutes].filter((route) => !expected.has(route)).map((route) => `route del ${route}`),
-    ...[...expected]
-      .filter((route) => !directRoutes.has(route))
-      .map((route) => `route replace ${route} onlink proto ${directRouteProtocol}`),
+    ...[...directRoutes.difference(expected)].map((route) => `route del ${route}`),
+    ...[...expected.difference(directRoutes)].map(
+      (route) => `route replace ${route} onlink proto ${directRouteProtocol}`,
+    ),
   ];
 }
 

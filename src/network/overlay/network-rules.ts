@@ -23,7 +23,6 @@ import {
 import { containerKey, type NetworkTopology } from '../routes/network-table.js';
 import { formatMark, type RuleChain } from '../tools/nft-ruleset.js';
 import { addressOf, balancingRules, detourRules } from './balancing-rules.js';
-import { allowedEgress, type ContainerAddress } from './egress.js';
 
 // Rules of overlay networks and virtual IPs, the same in the tables of both address families.
 
@@ -61,7 +60,7 @@ export function overlayElements(
     /** Bridges of encrypted networks. */
     encrypted: { kind: 'set', type: 'type ifname', elements: new Map<string, string>() },
     subnets: { kind: 'set', type: `type ${address}; flags interval`, elements: new Map<string, string>() },
-    /** Bridges of internal networks, and the addresses that may leave through them nevertheless (egress.ts). */
+    /** Bridges of internal networks, and the addresses that may leave through them nevertheless (`allowedEgress`). */
     internal: { kind: 'set', type: 'type ifname', elements: new Map<string, string>() },
     ways_out: { kind: 'set', type: `type ifname . ${address}`, elements: new Map<string, string>() },
   } as const;
@@ -181,3 +180,26 @@ export const notAdmitted = `meta mark ${formatMark(acceptMark)} meta mark set 0x
 const answerProbe = `iifname "${tunnelDevice}" tcp dport ${peerProbePort.tunnel} reject with tcp reset`;
 
 const noMore: Record<'before' | 'after' | 'admitted', readonly string[]> = { before: [], after: [], admitted: [] };
+
+/** A container's address on a network, in one family. */
+interface ContainerAddress {
+  /** The container, as `containerKey` identifies it. */
+  holder: string;
+  address: string;
+  /** The network's bridges, as quoted names for nft. */
+  bridges: readonly string[];
+  isInternal: boolean;
+}
+
+/**
+ * `<bridge> . <address>` of packets that may leave through bridges of internal networks: those of containers that are also on a network with external
+ * access. The engine chooses the network of a container's default route (in 20.10 the first by name), and the source may be its address on any.
+ */
+function allowedEgress(places: readonly ContainerAddress[]): string[] {
+  const outward = new Set(places.filter(({ isInternal }) => !isInternal).map(({ holder }) => holder));
+  const bridges = new Map<string, string[]>();
+  for (const { holder, isInternal, bridges: more } of places) {
+    if (isInternal && outward.has(holder)) bridges.set(holder, [...(bridges.get(holder) ?? []), ...more]);
+  }
+  return places.flatMap(({ holder, address }) => (bridges.get(holder) ?? []).map((bridge) => `${bridge} . ${address}`));
+}

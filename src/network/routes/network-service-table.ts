@@ -69,9 +69,7 @@ export class NetworkServiceTable {
     if (endpoint === undefined) item.endpoints.delete(taskID);
     else item.endpoints.set(taskID, endpoint);
     item.withEndpoints = undefined;
-    const tasks = this.changedTasks.get(id);
-    if (tasks === undefined) this.changedTasks.set(id, new Set([taskID]));
-    else tasks.add(taskID);
+    this.changedTasks.getOrInsertComputed(id, () => new Set()).add(taskID);
   }
 
   /** The changes since the last call. */

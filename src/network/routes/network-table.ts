@@ -185,11 +185,8 @@ export class NetworkTable implements NetworkTopology {
   }
 
   private ownerOf(id: string, name: string): Owner {
-    let owner = this.owners.get(id);
-    if (owner === undefined) {
-      owner = { service: undefined, name, networkIDs: new Set() };
-      this.owners.set(id, owner);
-    } else if (name !== '') owner.name = name;
+    const owner = this.owners.getOrInsertComputed(id, () => ({ service: undefined, name, networkIDs: new Set() }));
+    if (name !== '') owner.name = name;
     return owner;
   }
 

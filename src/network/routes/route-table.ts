@@ -120,9 +120,7 @@ export class RouteTable {
   }
 
   private markTaskChanged({ ServiceID, ID }: Task): void {
-    const tasks = this.changedTasks.get(ServiceID);
-    if (tasks === undefined) this.changedTasks.set(ServiceID, new Set([ID]));
-    else tasks.add(ID);
+    this.changedTasks.getOrInsertComputed(ServiceID, () => new Set()).add(ID);
   }
 
   private clusterChanged(before: Cluster | undefined, after: Cluster | undefined): void {
@@ -149,9 +147,7 @@ export class RouteTable {
       for (const task of this.serving.get(id)?.values() ?? []) this.markTaskChanged(task);
     for (const route of ports.keys()) {
       this.changedRoutes.add(route);
-      const claims = this.claimants.get(route);
-      if (claims === undefined) this.claimants.set(route, new Set([id]));
-      else claims.add(id);
+      this.claimants.getOrInsertComputed(route, () => new Set()).add(id);
     }
   }
 

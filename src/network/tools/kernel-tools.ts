@@ -2,7 +2,7 @@ import { accessSync, constants, existsSync, readFileSync, statSync, writeFileSyn
 import { delimiter, join } from 'node:path';
 import { StringDecoder } from 'node:string_decoder';
 import { Limiter } from '../../model/async/limiter.js';
-import { messageOf, ShoalError } from '../../model/errors.js';
+import { codeOf, messageOf, ShoalError } from '../../model/errors.js';
 import { tryReadFile } from '../../model/optional-file.js';
 import { type BackgroundCommand, type BackgroundCommandEvents, startInBackground } from './background-command.js';
 import { PersistentShell } from './persistent-shell.js';
@@ -55,7 +55,7 @@ export async function unlessMissing<T>(result: Promise<T>): Promise<T | undefine
   try {
     return await result;
   } catch (error) {
-    if (error instanceof ShoalError && error.code === 'not-found') return undefined;
+    if (codeOf(error) === 'not-found') return undefined;
     throw error;
   }
 }

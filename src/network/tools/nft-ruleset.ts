@@ -22,8 +22,8 @@ export interface RuleChain {
   rules: readonly string[];
 }
 
-export function setOf(type: string, elements: readonly string[]): RuleSet {
-  return { kind: 'set', type: `type ${type}`, elements: new Map(elements.map((element) => [element, ''])) };
+export function setOf(type: string, elements: Iterable<string>): RuleSet {
+  return { kind: 'set', type: `type ${type}`, elements: new Map([...elements].map((element) => [element, ''])) };
 }
 
 const noCounters: ReadonlySet<string> = new Set();
@@ -50,9 +50,7 @@ export function renderChange(before: Ruleset, after: Ruleset, ofTable = tableNam
   const table = `${after.family} ${ofTable}`;
   // A rule or an element may refer to any chain, set or counter, so new ones are added first, and stale ones removed last.
   const [countersBefore, countersAfter] = [before.counters ?? noCounters, after.counters ?? noCounters];
-  const lines = [...countersAfter]
-    .filter((name) => !countersBefore.has(name))
-    .map((name) => `add counter ${table} ${name}`);
+  const lines = [...countersAfter.difference(countersBefore)].map((name) => `add counter ${table} ${name}`);
   for (const [name, { kind, type }] of after.sets) {
     if (!before.sets.has(name)) lines.push(`add ${kind} ${table} ${name} { ${type}; }`);
   }

@@ -132,8 +132,7 @@ function countByTask(destinations: Destinations, family: AddressFamily, counterO
             `${lacks(virtualIPFlag)} meta l4proto ${protocol} counter name ${server} . ct reply proto-src`,
             `${address} . ${port}`,
           ];
-    if (!maps.has(lookup)) maps.set(lookup, []);
-    maps.get(lookup)!.push(`${key} : "${counterOf(taskID)}"`);
+    maps.getOrInsert(lookup, []).push(`${key} : "${counterOf(taskID)}"`);
   }
   return [...maps].map(([lookup, elements]) => `${lookup} map { ${elements.join(', ')} }`);
 }

@@ -1,13 +1,13 @@
 import { setImmediate } from 'node:timers/promises';
-import type { Logger } from 'winston';
 import type { Clock } from '../../model/async/clock.js';
 import { SerialQueue } from '../../model/async/serial-queue.js';
 import { ShoalError } from '../../model/errors.js';
 import type { Metrics } from '../../model/metrics/metrics.js';
 import type { NodeLimitations } from '../../model/node/node-limitations.js';
 import { type Random, systemRandom } from '../../model/random.js';
+import type { Runtime } from '../../model/runtime.js';
 import type { Route } from '../../model/types.js';
-import type { DataPlane, ShadowedPorts } from '../data-plane.js';
+import type { DataPlane, RouteFailure, ShadowedPorts } from '../data-plane.js';
 import { machineAddresses } from '../host/machine-addresses.js';
 import { servicesWithRanges } from '../routes/port-ranges.js';
 import type { RecentTraffic } from '../traffic/node-traffic.js';
@@ -19,12 +19,9 @@ import type { PortSettings, PublishedPort } from './published-port.js';
 import { PublishedRoute, type PublishedRouteHost } from './published-route.js';
 import { type LoopbackAccess, type ValidatedRoute, validateRoute } from './validated-route.js';
 
-export interface UserSpaceDataPlaneOptions {
-  log: Logger;
-  clock: Clock;
+export interface UserSpaceDataPlaneOptions extends Pick<Runtime, 'clock' | 'log' | 'limitations'> {
   random?: Random;
   metrics?: Metrics | undefined;
-  limitations?: NodeLimitations | undefined;
   /** How to reach tasks that are bound to their node's loopback; if left out, they are not reachable. */
   loopbackAccess?: LoopbackAccess;
   /** Whether the kernel balances in front of the listeners. */
@@ -114,10 +111,7 @@ export class UserSpaceDataPlane implements DataPlane {
     };
   }
 
-  apply(
-    routes: readonly Route[],
-    shadowed?: ShadowedPorts,
-  ): Promise<{ failed: readonly { routeID: string; reason: string }[] }> {
+  apply(routes: readonly Route[], shadowed?: ShadowedPorts): Promise<{ failed: readonly RouteFailure[] }> {
     return this.changes.run(() => this.applyNow(routes, shadowed));
   }
 
@@ -180,12 +174,9 @@ export class UserSpaceDataPlane implements DataPlane {
     return this.settings.budget.connections.open + this.settings.budget.flows.open;
   }
 
-  private async applyNow(
-    routes: readonly Route[],
-    shadowed?: ShadowedPorts,
-  ): Promise<{ failed: { routeID: string; reason: string }[] }> {
+  private async applyNow(routes: readonly Route[], shadowed?: ShadowedPorts): Promise<{ failed: RouteFailure[] }> {
     if (this.isClosed) throw new ShoalError('unavailable', 'the data plane is closed');
-    const failed: { routeID: string; reason: string }[] = [];
+    const failed: RouteFailure[] = [];
     const before = this.published;
     this.published = this.desiredRoutes(routes, before, failed);
     const ranges = servicesWithRanges([...this.published.values()].map(({ route }) => route));
@@ -212,7 +203,7 @@ export class UserSpaceDataPlane implements DataPlane {
   private desiredRoutes(
     routes: readonly Route[],
     before: ReadonlyMap<string, PublishedRoute>,
-    failed: { routeID: string; reason: string }[],
+    failed: RouteFailure[],
   ): Map<string, PublishedRoute> {
     const wanted = new Map<string, PublishedRoute>();
     for (const route of routes) {

@@ -1,4 +1,3 @@
-import { withExpectedPaths } from './mounts.js';
 // The options of a task's container. In: the task, and the node's addresses, files and networks for it. Out: the request that the engine creates
 // the container from. Pure functions.
 
@@ -15,6 +14,7 @@ import type {
   HealthConfig,
   Mount,
   NodeDescription,
+  Privileges,
   Task,
   TaskSpec,
 } from '../../model/types.js';
@@ -25,9 +25,8 @@ import type { FileMounts } from '../secrets/task-files.js';
 import { type NodeSockets, redirectDockerSocket } from './docker-socket.js';
 import { endpointOptions, engineOptions } from './engine-options.js';
 import { containerLabels } from './labels.js';
-import { bindString, mountConfig, withKeptVolumes } from './mounts.js';
+import { bindString, mountConfig, withExpectedPaths, withKeptVolumes } from './mounts.js';
 import { type NodeReachability, portBindings, usesHostNetwork } from './ports.js';
-import { securityOptions } from './security-options.js';
 
 /** The first engine whose endpoints have their own MAC addresses; older ones have one for the container. */
 const endpointMACMajor = 25;
@@ -208,4 +207,29 @@ function resourceEnv(resources: readonly GenericResource[]): string[] {
     values.getOrInsert(kind, []).push(String(named?.Value ?? discrete?.Value));
   }
   return [...values].map(([kind, list]) => `DOCKER_RESOURCE_${kind.toUpperCase()}=${list.join(',')}`);
+}
+
+/** Converts a task's privileges to the engine's `SecurityOpt` strings. Throws `not-supported` for credential specs from configs. */
+function securityOptions(privileges: Privileges | null): string[] {
+  if (privileges === null) return [];
+  const options: string[] = [];
+  const { SELinuxContext: selinux, Seccomp: seccomp, AppArmor: appArmor, CredentialSpec: credentials } = privileges;
+
+  if (selinux?.Disable) options.push('label=disable');
+  for (const part of ['User', 'Role', 'Type', 'Level'] as const) {
+    if (selinux?.[part]) options.push(`label=${part.toLowerCase()}:${selinux[part]}`);
+  }
+  if (seccomp?.Mode === 'unconfined') options.push('seccomp=unconfined');
+  if (seccomp?.Mode === 'custom') options.push(`seccomp=${Buffer.from(seccomp.Profile).toString('utf8')}`);
+  if (appArmor?.Mode === 'disabled') options.push('apparmor=unconfined');
+  if (privileges.NoNewPrivileges) options.push('no-new-privileges');
+  if (credentials?.Config) {
+    throw new ShoalError(
+      'not-supported',
+      'ContainerSpec.Privileges.CredentialSpec.Config is not supported: use File or Registry',
+    );
+  }
+  if (credentials?.File) options.push(`credentialspec=file://${credentials.File}`);
+  if (credentials?.Registry) options.push(`credentialspec=registry://${credentials.Registry}`);
+  return options;
 }

@@ -1,5 +1,5 @@
 import type Docker from 'dockerode';
-import type { ContainerHealth } from './container.js';
+import type { ContainerConfig, ContainerHealth, HealthCheck } from './container.js';
 
 const retries_default = 3; // the engine's
 /** The engine keeps the results of so many probes. */
@@ -22,4 +22,22 @@ export function healthOf({ State, Config }: Docker.ContainerInspectInfo): Contai
   const periodEnd_ms = Date.parse(State.StartedAt) + StartPeriod / 1e6;
   const streak = probes.slice(-Math.min(retries, loggedProbes_max));
   return streak.some(({ Start }) => Date.parse(Start) < periodEnd_ms) ? 'starting' : 'unhealthy';
+}
+
+/** The engine's default for both the interval and the timeout. */
+const default_ns = 30e9;
+
+/** From the `Config` of an inspected container, which includes the image's. Undefined without a check. */
+export function healthCheckOf(
+  config: (Pick<ContainerConfig, 'Healthcheck'> & { Shell?: string[] | null }) | null | undefined,
+): HealthCheck | undefined {
+  const { Test, Interval, Timeout } = config?.Healthcheck ?? {};
+  const [kind, ...words] = Test ?? [];
+  if (kind !== 'CMD' && kind !== 'CMD-SHELL') return undefined;
+  const shell = config?.Shell?.length ? config.Shell : ['/bin/sh', '-c'];
+  return {
+    command: kind === 'CMD' ? words : [...shell, ...words],
+    interval_ms: (Interval || default_ns) / 1e6,
+    timeout_ms: (Timeout || default_ns) / 1e6,
+  };
 }

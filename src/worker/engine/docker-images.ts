@@ -4,7 +4,7 @@ import { Readable } from 'node:stream';
 import { finished } from 'node:stream/promises';
 import type Docker from 'dockerode';
 import { Limiter } from '../../model/async/limiter.js';
-import { messageOf, ShoalError } from '../../model/errors.js';
+import { codeOf, messageOf, ShoalError } from '../../model/errors.js';
 import type { DiskReserve } from '../../model/node/disks.js';
 import { buildLabel, normaliseImageName, repositoryOf } from '../../model/service/image-name.js';
 import { digestOf, type OriginFields, originOf, taggedAt_ms } from '../../model/service/image-origin.js';
@@ -145,7 +145,7 @@ export class DockerImages implements ImageStore {
         (this.docker.getImage(name) as unknown as UntypedImage).remove({ abortSignal }),
       );
     } catch (error) {
-      if (error instanceof ShoalError && error.code === 'name-conflict') return false;
+      if (codeOf(error) === 'name-conflict') return false;
       ignoreStatuses(404)(error);
     }
     return true;
@@ -169,13 +169,8 @@ export class DockerImages implements ImageStore {
   }
 
   watch(call: (subject: string) => void): Promise<EventStream> {
-    const query = new URLSearchParams({ filters: JSON.stringify({ type: ['image'] }) });
-    return this.requests.stream('a request for image events', readTimeout_ms, async (abortSignal) => {
-      const stream = await this.get<IncomingMessage>(`/events?${query}&`, abortSignal, true);
-      return async () => {
-        for await (const line of jsonLines(stream)) call((line as ImageEvent).Actor?.ID ?? '');
-      };
-    });
+    const options = { what: 'a request for image events', timeout_ms: readTimeout_ms };
+    return this.requests.events<ImageEvent>({ type: ['image'] }, ({ Actor }) => call(Actor?.ID ?? ''), options);
   }
 
   async flush(): Promise<void> {

@@ -11,9 +11,8 @@ import type {
   ListedContainer,
   PortBinding,
 } from './container.js';
-import { healthOf } from './container-health.js';
+import { healthCheckOf, healthOf } from './container-health.js';
 import type { EngineInfo } from './engine.js';
-import { healthCheckOf } from './health-check.js';
 
 // Other versions of the engine omit fields or send null for empty ones, so every field is optional.
 

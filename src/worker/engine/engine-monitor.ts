@@ -33,11 +33,11 @@ export interface EngineMonitorOptions extends Runtime {
 
 /** Keeps an event stream to the engine open and tracks whether the engine is available. */
 export class EngineMonitor {
+  private readonly attempted = Promise.withResolvers<void>();
   /** Why the engine is unavailable; '' while it is available. */
   error = 'the engine has not been reached yet';
   /** Resolves after the first attempt to reach the engine. */
-  readonly firstAttempt: Promise<void>;
-  private resolveFirstAttempt: () => void = () => {};
+  readonly firstAttempt = this.attempted.promise;
   private stopped = false;
   private stream: EventStream | undefined;
   private hadEventSinceList = false;
@@ -46,16 +46,13 @@ export class EngineMonitor {
   private readonly backoff: Backoff;
 
   constructor(private readonly options: EngineMonitorOptions) {
-    this.firstAttempt = new Promise((resolve) => {
-      this.resolveFirstAttempt = resolve;
-    });
     this.backoff = new Backoff(retryFirst_ms, retry_ms_max, options.random);
     this.running = this.run();
   }
 
   async stop(): Promise<void> {
     this.stopped = true;
-    this.resolveFirstAttempt();
+    this.attempted.resolve();
     this.stream?.close();
     this.cancelWait();
     await this.running;
@@ -67,7 +64,7 @@ export class EngineMonitor {
         const stream = await this.connect();
         if (this.error !== '') this.options.log.info('connected to the engine');
         this.setError('');
-        this.resolveFirstAttempt();
+        this.attempted.resolve();
         this.backoff.reset();
         const reason = await this.waitUntilLost(stream);
         if (this.stopped) return;
@@ -78,7 +75,7 @@ export class EngineMonitor {
         this.options.onDown();
         if (this.error !== messageOf(error)) this.options.log.warn('engine unavailable', { error: messageOf(error) });
         this.setError(messageOf(error));
-        this.resolveFirstAttempt();
+        this.attempted.resolve();
         await this.pause(this.backoff.next_ms());
       }
     }

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { sha256Hex } from '../../model/sha256.js';
 
 /** The parts of an engine's answer about an image that decide what its containers do. */
 export interface ImageContent {
@@ -29,7 +29,7 @@ const inherited = [
  */
 export function imageKey({ Os, Architecture, RootFS, Config }: ImageContent): string {
   const content = [Os, Architecture, RootFS?.Layers ?? [], inherited.map((field) => canonical(Config?.[field]))];
-  return `sha256:${createHash('sha256').update(JSON.stringify(content)).digest('hex')}`;
+  return `sha256:${sha256Hex(JSON.stringify(content))}`;
 }
 
 /** Engines show what is empty as null, as empty, or not at all. */

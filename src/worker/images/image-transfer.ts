@@ -1,8 +1,7 @@
-import type { Logger } from 'winston';
-import type { Clock } from '../../model/async/clock.js';
 import { pause } from '../../model/async/pause.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import type { DiskReserve } from '../../model/node/disks.js';
+import type { Runtime } from '../../model/runtime.js';
 import { copyName } from '../../model/service/image-name.js';
 import type { FindImageRequestInit, FindImageResponse } from '../../model/types.js';
 import type { Dialer } from '../../security/identity.js';
@@ -16,7 +15,7 @@ import { ImagePeer } from './image-peer.js';
 import type { ImageStore } from './image-store.js';
 import { unneededFiles } from './present-layers.js';
 
-export interface ImageReceiverOptions {
+export interface ImageReceiverOptions extends Pick<Runtime, 'clock' | 'log'> {
   store: ImageStore;
   archives: ImageArchives;
   diskReserve: DiskReserve;
@@ -25,8 +24,6 @@ export interface ImageReceiverOptions {
   dialer: Dialer;
   /** Asks the managers which nodes have an image. */
   find: (request: FindImageRequestInit) => Promise<FindImageResponse>;
-  clock: Clock;
-  log: Logger;
 }
 
 /** How often the managers are asked for other sources while nothing arrives. */

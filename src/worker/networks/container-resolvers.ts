@@ -1,11 +1,11 @@
 import { isIPv4 } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
-import type { Logger } from 'winston';
+import { SerialQueue } from '../../model/async/serial-queue.js';
 import { messageOf } from '../../model/errors.js';
 import { contains, formatIP, isLoopback, parseIP } from '../../model/network/ip.js';
 import { isPerNode } from '../../model/network/per-node-networks.js';
 import { segmentsOf, subnetsOf } from '../../model/network/subnets.js';
-import type { NodeLimitations } from '../../model/node/node-limitations.js';
+import type { Runtime } from '../../model/runtime.js';
 import type { Diversion, LocalClient, LocalClients } from '../../network/dns/local-clients.js';
 import { noResolverSettings, type ResolverSettings } from '../../network/dns/resolv-conf.js';
 import type { NetworkTopology } from '../../network/routes/network-table.js';
@@ -18,7 +18,7 @@ import type { DnsDefaults } from './engine-dns.js';
 import { networkLabel, resolversLabel } from './network-labels.js';
 import { firstSet, hasNdots, type ResolverConfig, resolverConfig, shareServers } from './resolver-config.js';
 
-export interface ContainerResolversOptions {
+export interface ContainerResolversOptions extends Pick<Runtime, 'log' | 'limitations'> {
   engine: Engine;
   /** Those of the node's DNS server. */
   clients: LocalClients;
@@ -27,8 +27,6 @@ export interface ContainerResolversOptions {
   defaults?: (() => Promise<DnsDefaults>) | undefined;
   /** Called with all diversions when they change; resolves once the kernel has them. */
   divert(diversions: readonly Diversion[]): Promise<void>;
-  log: Logger;
-  limitations?: NodeLimitations | undefined;
 }
 
 /** A container's address on an overlay network, and the gateway there. */
@@ -45,7 +43,7 @@ export class ContainerResolvers {
   private readonly unmanaged = new Map<string, string>();
   /** Paths of the resolv.conf files that name the node's DNS server, by container. */
   private readonly changedFiles = new Map<string, string>();
-  private examining: Promise<void> = Promise.resolve();
+  private readonly examining = new SerialQueue();
 
   constructor(private readonly options: ContainerResolversOptions) {}
 
@@ -105,19 +103,13 @@ export class ContainerResolvers {
     }
     // A list does not contain the resolver, and may be older than the last update.
     for (const id of [...changed, ...unlisted]) {
-      await this.enqueue(async () => this.examine(id, await this.options.engine.inspect(id), bridges));
+      await this.examining.run(async () => this.examine(id, await this.options.engine.inspect(id), bridges));
     }
   }
 
   /** Takes the state of a container that is not a task's; undefined once it is removed. Throws the engine's errors. */
   update(id: string, container: Container | undefined, bridges: ReadonlyMap<string, string>): Promise<void> {
-    return this.enqueue(() => this.examine(id, container, bridges));
-  }
-
-  private enqueue(work: () => Promise<void>): Promise<void> {
-    const done = this.examining.then(work);
-    this.examining = done.catch(() => {});
-    return done;
+    return this.examining.run(() => this.examine(id, container, bridges));
   }
 
   private async examine(

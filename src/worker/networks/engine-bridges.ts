@@ -1,5 +1,5 @@
 import type { Logger } from 'winston';
-import { ShoalError } from '../../model/errors.js';
+import { codeOf, ShoalError } from '../../model/errors.js';
 import { segmentsOf } from '../../model/network/subnets.js';
 import type { Network } from '../../model/types.js';
 import type { KernelNetworks } from '../../network/kernel/kernel-networks.js';
@@ -87,7 +87,7 @@ export async function createEngineNetwork(
   try {
     return { id: await engine.createNetwork(config), name, labels, options };
   } catch (error) {
-    if (!(error instanceof ShoalError && error.code === 'name-conflict')) throw error;
+    if (codeOf(error) !== 'name-conflict') throw error;
     const Name = `${name}.${networkID}`;
     return { id: await engine.createNetwork({ ...config, Name }), name: Name, labels, options };
   }

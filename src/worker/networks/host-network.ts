@@ -1,10 +1,8 @@
 import { networkInterfaces } from 'node:os';
-import type { Logger } from 'winston';
-import type { Clock } from '../../model/async/clock.js';
-import { messageOf, ShoalError } from '../../model/errors.js';
+import { codeOf, messageOf, ShoalError } from '../../model/errors.js';
 import { formatBlock, formatIP } from '../../model/network/ip.js';
 import { subnetsOf } from '../../model/network/subnets.js';
-import type { NodeLimitations } from '../../model/node/node-limitations.js';
+import type { Runtime } from '../../model/runtime.js';
 import type { Network, NodeHostNetwork } from '../../model/types.js';
 import { readResolvConf } from '../../network/dns/resolv-conf.js';
 import {
@@ -19,7 +17,7 @@ import { ownInterfaceAddresses } from '../../network/host/machine-addresses.js';
 import type { KernelTools } from '../../network/tools/kernel-tools.js';
 import type { DnsDefaults } from './engine-dns.js';
 
-export interface HostNetworkOptions {
+export interface HostNetworkOptions extends Pick<Runtime, 'clock' | 'log' | 'limitations'> {
   /** Used for reading only. */
   tools: Pick<KernelTools, 'run'>;
   /** Addresses of the host's name servers, which may be outside its subnets in clouds. */
@@ -32,9 +30,6 @@ export interface HostNetworkOptions {
   filteredSubnets?: () => Promise<readonly string[]>;
   /** Differs once devices, routes or firewall rules have changed; undefined, or left out, while that is not known. */
   changes?: () => number | undefined;
-  clock: Clock;
-  log: Logger;
-  limitations?: NodeLimitations | undefined;
 }
 
 /** Routes may change at any time, for instance when a VPN connects. */
@@ -199,7 +194,7 @@ export async function listHostRoutes(tools: Pick<KernelTools, 'run'>, add: (rout
       return false;
     });
   } catch (error) {
-    if (!(error instanceof ShoalError && error.code === 'not-found')) throw error;
+    if (codeOf(error) !== 'not-found') throw error;
     for (const route of routesOfInterfaces()) add(route);
   }
 }

@@ -158,7 +158,7 @@ export class UnmanagedContainers {
     const { engine, networks, attached } = this.options;
     try {
       const task = await attached.taskFor(container, network, endpoint).catch((error) => {
-        const isTaken = error instanceof ShoalError && error.code === 'failed-precondition';
+        const isTaken = codeOf(error) === 'failed-precondition';
         if (
           !isTaken ||
           (endpoint.requestedAddress === requested.requestedAddress &&

@@ -29,52 +29,17 @@ import { defaultFileAccess, TaskFiles } from '../secrets/task-files.js';
 import { AdaptiveConcurrency } from './adaptive-concurrency.js';
 import { CleanupFailures } from './cleanup-failures.js';
 import { ImagePulls } from './image-pulls.js';
-import { listeningPorts } from './listening-ports.js';
 import { LiveTaskFeed } from './live-tasks.js';
 import { LocalRestarter } from './local-restarter.js';
 import type { NodeContext, NodeFeature, StartNodeFeature } from './node-feature.js';
 import { NodePorts } from './node-ports.js';
 import { OrphanedContainers } from './orphaned-containers.js';
+import { listeningPorts } from './port-numbers.js';
 import { asResumed } from './restart-status.js';
 import { StatusReportBatcher } from './status-report-batcher.js';
 import { TaskCheck } from './task-check.js';
 import type { TaskContext } from './task-context.js';
 import { TaskController } from './task-controller.js';
-
-/** Makes the containers on this node's engine match the tasks assigned to it. Containers keep running when the agent stops. */
-export interface Agent {
-  /** A full set of assignments replaces the current one; others are changes to it. */
-  assign(assignments: Assignments): void;
-  /** The node's description; the last known one while the engine is unavailable. Never rejects. */
-  description(): Promise<NodeDescription>;
-  /** Why the engine is unavailable, for NodeReport; '' while it is available. */
-  engineError(): string;
-  /** See EngineInfo; undefined before the engine was reached. */
-  readonly engineDirectory: string | undefined;
-  /** See TaskCheck. */
-  readonly hasUncheckedTasks: boolean;
-  /** Calls back when `engineError`, `hasUncheckedTasks` or the description changes. Returns the unsubscribe function. */
-  onEngineChange(call: () => void): () => void;
-  /** How many tasks are assigned, and of how many it is known whether and how their containers run; undefined before the first assignment. */
-  readonly taskAdoption: { assigned: number; adopted: number } | undefined;
-  /** The assigned tasks with their latest statuses; undefined before the first assignment. */
-  readonly tasks: readonly Task[] | undefined;
-  readonly liveTasks: LiveTaskFeed;
-  readonly restarter: LocalRestarter;
-  /** Whether a proxy that discovers tasks may send to one of this node's. */
-  readonly hasProxiedTasks: boolean;
-  /** Stop grace periods of the tasks that have not ended. */
-  remainingStopGraces_ms(): number[];
-  /** Sends queued status reports immediately. */
-  flushReports(): void;
-  /** Containers on overlay networks that are not part of a task. */
-  readonly unmanagedContainers: UnmanagedContainers;
-  /** The ports at which load balancers reach the tasks. */
-  readonly ports: NodePorts;
-  readonly features: readonly NodeFeature[];
-  /** After it resolves there are no more callbacks and no more engine calls. */
-  stop(): Promise<void>;
-}
 
 export interface AgentOptions extends Omit<NodeContext, 'secretsOf' | 'nodeID'> {
   /** Replace the entries of these names in src/features/node.ts: for simulations. */
@@ -108,18 +73,19 @@ const concurrentChanges_min = 16;
 const concurrentChangesPerCPU = 2;
 const concurrentInspects_max = 16;
 
-/** Starts the agent. It connects to the engine, but changes nothing there before the first assignment. */
-export function startAgent(options: AgentOptions): Agent {
-  return new NodeAgent(options);
-}
-
-class NodeAgent implements Agent {
+/**
+ * Makes the containers on this node's engine match the tasks assigned to it. It connects to the engine at once, but changes nothing there before the
+ * first assignment. Containers keep running when the agent stops.
+ */
+export class Agent {
   private readonly controllers = new Map<string, TaskController>();
   private readonly closeable: ReturnType<typeof closeableEngine>;
   private readonly orphans: OrphanedContainers;
   private readonly monitor: EngineMonitor;
   private readonly attached: AttachedContainers;
+  /** Containers on overlay networks that are not part of a task. */
   readonly unmanagedContainers: UnmanagedContainers;
+  /** The ports at which load balancers reach the tasks. */
   readonly ports: NodePorts;
   readonly liveTasks: LiveTaskFeed;
   readonly restarter: LocalRestarter;
@@ -226,6 +192,7 @@ class NodeAgent implements Agent {
     });
   }
 
+  /** A full set of assignments replaces the current one; others are changes to it. */
   assign(assignments: Assignments): void {
     if (this.stopped) return;
     const { files } = this.context;
@@ -250,23 +217,28 @@ class NodeAgent implements Agent {
     this.check.recordFullAssignment();
   }
 
+  /** The node's description; the last known one while the engine is unavailable. Never rejects. */
   async description(): Promise<NodeDescription> {
     await this.monitor.firstAttempt;
     return this.context.description();
   }
 
+  /** Why the engine is unavailable, for NodeReport; '' while it is available. */
   engineError(): string {
     return this.monitor.error;
   }
 
+  /** See EngineInfo; undefined before the engine was reached. */
   get engineDirectory(): string | undefined {
     return this.info?.dataDirectory;
   }
 
+  /** See TaskCheck. */
   get hasUncheckedTasks(): boolean {
     return this.check.isPending;
   }
 
+  /** Calls back when `engineError`, `hasUncheckedTasks` or the description changes. Returns the unsubscribe function. */
   onEngineChange(call: () => void): () => void {
     this.listeners.add(call);
     return () => this.listeners.delete(call);
@@ -276,29 +248,35 @@ class NodeAgent implements Agent {
     return this.context.features;
   }
 
-  get taskAdoption() {
+  /** How many tasks are assigned, and of how many it is known whether and how their containers run; undefined before the first assignment. */
+  get taskAdoption(): { assigned: number; adopted: number } | undefined {
     if (!this.hasFullAssignment) return undefined;
     const controllers = [...this.controllers.values()];
     const adopted = this.isEngineReady ? controllers.filter(({ isAdopted }) => isAdopted).length : 0;
     return { assigned: controllers.length, adopted };
   }
 
+  /** The assigned tasks with their latest statuses; undefined before the first assignment. */
   get tasks(): Task[] | undefined {
     return this.hasFullAssignment ? Array.from(this.controllers.values(), ({ current }) => current) : undefined;
   }
 
+  /** Whether a proxy that discovers tasks may send to one of this node's. */
   get hasProxiedTasks(): boolean {
     return [...this.controllers.values()].some(({ isProxied }) => isProxied);
   }
 
+  /** Stop grace periods of the tasks that have not ended. */
   remainingStopGraces_ms(): number[] {
     return [...this.controllers.values()].flatMap((controller) => controller.remainingStopGrace_ms ?? []);
   }
 
+  /** Sends queued status reports immediately. */
   flushReports(): void {
     this.reports.flush();
   }
 
+  /** After it resolves there are no more callbacks and no more engine calls. */
   async stop(): Promise<void> {
     if (this.stopped) return;
     this.stopped = true;

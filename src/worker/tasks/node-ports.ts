@@ -21,7 +21,7 @@ import { longestGap, PortNumbers } from './port-numbers.js';
 
 export interface NodePortsOptions {
   node: NodeReachability;
-  /** See listening-ports.ts. */
+  /** See port-numbers.ts. */
   listeningPorts: () => Promise<readonly string[]>;
   /** One of the task's ports is needed by another service: it must call `assign` again. */
   onConflict: (taskID: string) => void;

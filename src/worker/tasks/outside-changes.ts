@@ -1,4 +1,4 @@
-import { messageOf, ShoalError } from '../../model/errors.js';
+import { codeOf, messageOf } from '../../model/errors.js';
 import { stopGracePeriod_ms } from '../../model/task/stop-grace-period.js';
 import { stateOrder } from '../../model/task/task-states.js';
 import type { Task, TaskState } from '../../model/types.js';
@@ -101,7 +101,7 @@ export class OutsideChanges {
     const end = await inspectLimiter
       .run(() => engine.endOf(id))
       .catch((error): ContainerEnd => {
-        if (error instanceof ShoalError && error.code === 'unavailable') {
+        if (codeOf(error) === 'unavailable') {
           if (this.signalledAt_ms === undefined) throw error;
           return { cause: 'engine', exitCode }; // it signals all containers once it has closed its socket
         }

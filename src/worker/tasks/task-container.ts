@@ -3,7 +3,7 @@ import { maskOutput } from '../../model/access/mask-output.js';
 import { maskedNamesOf } from '../../model/access/masked-settings.js';
 import { cover } from '../../model/access/secret-forms.js';
 import { concealArguments } from '../../model/access/secret-text.js';
-import { messageOf, ShoalError } from '../../model/errors.js';
+import { codeOf, messageOf, ShoalError } from '../../model/errors.js';
 import { type Explanation, explained, reason } from '../../model/reasons/reasons.js';
 import { optionLabel } from '../../model/service/container-options/container-options.js';
 import { type ContainerHook, parseHooks } from '../../model/service/container-options/hooks.js';
@@ -294,7 +294,7 @@ export class TaskContainer {
       this.id = id;
       return createdContainer(id, name, config);
     } catch (error) {
-      if (!(error instanceof ShoalError && error.code === 'name-conflict')) throw error;
+      if (codeOf(error) !== 'name-conflict') throw error;
       const found = this.adopt(await this.context.engine.inspect(name));
       if (found === undefined) throw error; // not a container of this task
       return found;
@@ -312,7 +312,7 @@ export class TaskContainer {
 const withMountsOf = ({ HostConfig: { Mounts } }: ContainerConfig, config: ContainerConfig): ContainerConfig =>
   Mounts ? { ...config, HostConfig: { ...config.HostConfig, Mounts } } : config;
 
-const isUnavailable = (error: unknown) => error instanceof ShoalError && error.code === 'unavailable';
+const isUnavailable = (error: unknown) => codeOf(error) === 'unavailable';
 
 /** A container that was just created, described without asking the engine. */
 function createdContainer(

@@ -9,7 +9,6 @@ import { isFinal, isLaterState, stateOrder } from '../../model/task/task-states.
 import type { Task, TaskState, TaskStatus } from '../../model/types.js';
 import type { Container, ContainerEvent, ContainerSummary } from '../engine/container.js';
 import { TaskReadiness } from '../readiness/task-readiness.js';
-import { isConsistentWith, matchesSummary } from './container-agreement.js';
 import { RequestedDataCheck } from './data-check.js';
 import { OutsideChanges } from './outside-changes.js';
 import { asReported } from './restart-status.js';
@@ -307,7 +306,7 @@ export class TaskController {
   /** Returns whether to continue immediately; otherwise the step is retried after a delay. */
   private handleStepError(step: TaskStep, error: unknown): boolean {
     this.taskContainer.recordError(error);
-    const refused = !(error instanceof ShoalError && error.code === 'unavailable');
+    const refused = codeOf(error) !== 'unavailable';
     if (refused && (step === 'create' || step === 'start')) {
       if (!this.outside.forgives(step, error))
         this.failure = step === 'start' ? explainFailedStart(error) : explainError(error, reason('create-failed', {}));
@@ -466,4 +465,22 @@ export class TaskController {
     if (this.known === undefined || this.known === 'unknown') throw new ShoalError('internal', 'there is no container');
     return this.known;
   }
+}
+
+// Events, lists and inspects of a container come on different connections, in any order.
+
+/** Whether an inspected container agrees with an event. Usually the event of our own start arrives during the inspect. */
+function isConsistentWith(found: Container | undefined, event: ContainerEvent): boolean {
+  if (found === undefined) return event.kind === 'destroy';
+  if (found.id !== event.id) return true;
+  if (event.kind === 'start') return found.started;
+  if (event.kind === 'die') return found.phase === 'exited';
+  return event.kind === 'health' && found.health === event.health;
+}
+
+function matchesSummary(known: KnownContainer, summary: ContainerSummary | undefined): boolean {
+  if (known === 'unknown') return false;
+  return (
+    known?.id === summary?.id && known?.phase === summary?.phase && (known?.health ?? '') === (summary?.health ?? '')
+  );
 }

@@ -7,8 +7,8 @@ import type {
   PortBinding,
 } from '../../../src/worker/engine/container.js';
 import type { ContainerEvidence } from '../../../src/worker/engine/container-evidence.js';
+import { healthCheckOf } from '../../../src/worker/engine/container-health.js';
 import type { EndpointAddresses } from '../../../src/worker/engine/engine-networks.js';
-import { healthCheckOf } from '../../../src/worker/engine/health-check.js';
 
 /** The behaviour of a simulated container, derived from its command. */
 export interface Program {

@@ -16,7 +16,7 @@ import type {
 } from '../../../src/model/types.js';
 import type { Engine } from '../../../src/worker/engine/engine.js';
 import { NodeNetworks } from '../../../src/worker/networks/node-networks.js';
-import { type Agent, startAgent } from '../../../src/worker/tasks/agent.js';
+import { Agent } from '../../../src/worker/tasks/agent.js';
 
 export const silentLog = createLogger({ silent: true, transports: [new transports.Console()] });
 
@@ -72,7 +72,7 @@ export class WorkerNode {
       random: seededRandom(1),
       log: silentLog,
     });
-    this.agent = startAgent({
+    this.agent = new Agent({
       engine: this.engine,
       node: { id: this.id, hostname: 'host', address: this.address, acceptsTunnelTraffic: this.acceptsTunnelTraffic },
       clock: this.clock,

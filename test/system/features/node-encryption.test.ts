@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { createNodeEncryptionController } from '../../../src/features/node-encryption/controller.js';
-import { checkJoiningEncryption } from '../../../src/manager/ca/joining-encryption.js';
+import { checkJoiningEncryption } from '../../../src/manager/ca/rpc-handlers.js';
 import { complete } from '../../../src/model/encoding/codec.js';
 import { systemRandom } from '../../../src/model/random.js';
 import { generateKeys } from '../../../src/network/wireguard/config.js';

@@ -1,3 +1,4 @@
+import type { Writable } from 'node:stream';
 import * as grpc from '@grpc/grpc-js';
 import { Backoff } from '../../../model/async/backoff.js';
 import { timestamp } from '../../../model/async/clock.js';
@@ -6,7 +7,6 @@ import type { DrainState, DrainStateInit, ManagerPeersClient, ManagerPeersHandle
 import type { IdentityOf } from '../../../security/identity.js';
 import type { ManagerAddress } from '../publishing/managers.js';
 import type { HeartbeatPeriod } from '../sessions/heartbeat-period.js';
-import { ConflatingStream } from './conflating-stream.js';
 import type { DrainReport } from './drain-gate.js';
 
 const reconnect_ms = { least: 100, most: 2_000 };
@@ -234,5 +234,27 @@ class PeerStream {
   private retry(wasOpen: boolean): void {
     if (wasOpen) this.backoff.reset();
     this.cancelRetry = this.options.clock.after(this.backoff.next_ms(), () => this.connect());
+  }
+}
+
+/**
+ * Writes to a stream of which only the newest message counts. While the receiver is slow, a waiting message is replaced instead of queued.
+ */
+export class ConflatingStream<Message> {
+  private next: Message | undefined;
+  private full = false;
+
+  constructor(private readonly stream: Writable) {
+    stream.on('drain', () => {
+      this.full = false;
+      const { next } = this;
+      this.next = undefined;
+      if (next !== undefined) this.send(next);
+    });
+  }
+
+  send(message: Message): void {
+    if (this.full) this.next = message;
+    else this.full = !this.stream.write(message);
   }
 }

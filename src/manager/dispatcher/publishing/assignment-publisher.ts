@@ -31,9 +31,7 @@ export class AssignmentPublisher {
     if (!affectsNode(before, after) && !this.gate.isWaiting(after?.ID ?? '')) return;
     for (const task of [before, after]) {
       if (task === undefined || !this.nodeSessions.has(task.NodeID)) continue;
-      const tasks = this.changed.get(task.NodeID);
-      if (tasks === undefined) this.changed.set(task.NodeID, new Set([task.ID]));
-      else tasks.add(task.ID);
+      this.changed.getOrInsertComputed(task.NodeID, () => new Set()).add(task.ID);
     }
   }
 
@@ -66,7 +64,7 @@ export class AssignmentPublisher {
     for (const id of this.gate.waitingTasks()) {
       const nodeID = this.store.get('Task', id)?.NodeID ?? '';
       if (!this.nodeSessions.has(nodeID)) this.gate.removeTask(id);
-      else if (byNode.get(nodeID)?.push(id) === undefined) byNode.set(nodeID, [id]);
+      else byNode.getOrInsert(nodeID, []).push(id);
     }
     for (const [nodeID, ids] of byNode) this.send(nodeID, ids);
   }

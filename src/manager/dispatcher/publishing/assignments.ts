@@ -10,15 +10,7 @@ import { monitorPeriod_ms } from '../../../model/status/rollout.js';
 import { restartsLocally } from '../../../model/task/local-restarts.js';
 import { isSpared } from '../../../model/task/spared-tasks.js';
 import { isStopRequested } from '../../../model/task/task-states.js';
-import type {
-  AssignmentsInit,
-  Config,
-  NetworkAttachment,
-  Secret,
-  Task,
-  TaskSpec,
-  TaskState,
-} from '../../../model/types.js';
+import type { AssignmentsInit, NetworkAttachment, Task, TaskSpec, TaskState } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { mayUseRegistryOfTeam } from '../../access/team-registries.js';
 
@@ -69,11 +61,9 @@ export class AssignmentLedger {
     this.keys = undefined;
     this.restartsLocally = false;
     this.needsKeys = undefined;
+    const taskIDs = Array.from(view.tasksOfNode(this.nodeID), ({ ID }) => ID);
     return {
-      ...this.changes(
-        view,
-        [...view.tasksOfNode(this.nodeID)].map((task) => task.ID),
-      ),
+      ...this.changes(view, taskIDs),
       Full: true,
       ObservesPorts: true, // only nodes of the previous release read it
     };
@@ -157,10 +147,10 @@ export class AssignmentLedger {
       for (const { SecretID } of spec?.ContainerSpec?.Secrets ?? []) secretIDs.add(SecretID);
       for (const { ConfigID } of spec?.ContainerSpec?.Configs ?? []) configIDs.add(ConfigID);
     }
-    const Secrets = difference(secretIDs, this.secrets).flatMap((id): Secret | never[] => view.get('Secret', id) ?? []);
-    const Configs = difference(configIDs, this.configs).flatMap((id): Config | never[] => view.get('Config', id) ?? []);
-    const RemovedSecretIDs = difference(this.secrets, secretIDs);
-    const RemovedConfigIDs = difference(this.configs, configIDs);
+    const Secrets = [...secretIDs.difference(this.secrets)].flatMap((id) => view.get('Secret', id) ?? []);
+    const Configs = [...configIDs.difference(this.configs)].flatMap((id) => view.get('Config', id) ?? []);
+    const RemovedSecretIDs = [...this.secrets.difference(secretIDs)];
+    const RemovedConfigIDs = [...this.configs.difference(configIDs)];
     for (const { ID } of Secrets) this.secrets.add(ID);
     for (const { ID } of Configs) this.configs.add(ID);
     for (const id of RemovedSecretIDs) this.secrets.delete(id);
@@ -207,10 +197,6 @@ export function isEmptyAssignment(assignments: AssignmentsInit): boolean {
     assignments.RemovedSecretIDs,
     assignments.RemovedConfigIDs,
   ].every((list) => (list?.length ?? 0) === 0);
-}
-
-function difference(of: Iterable<string>, without: ReadonlySet<string>): string[] {
-  return [...of].filter((one) => !without.has(one));
 }
 
 /** While an update waits for canaries, the stable image may be in another registry: its tasks get the newest login that was given for that one. */

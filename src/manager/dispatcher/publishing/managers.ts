@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { sha256Hex } from '../../../model/sha256.js';
 import type { ManagersInit } from '../../../model/types.js';
 
 export interface ManagerAddress {
@@ -32,7 +32,7 @@ export function managersFor(nodeID: string, managers: readonly ManagerAddress[])
   let preferred: ManagerAddress | undefined;
   let best = '';
   for (const manager of candidates) {
-    const weight = createHash('sha256').update(`${nodeID}/${manager.nodeID}`).digest('hex');
+    const weight = sha256Hex(`${nodeID}/${manager.nodeID}`);
     if (weight > best) [best, preferred] = [weight, manager];
   }
   return { Managers: managers.map((one) => ({ NodeID: one.nodeID, Addr: one.address, Preferred: one === preferred })) };

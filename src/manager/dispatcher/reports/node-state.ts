@@ -2,7 +2,6 @@ import { machineShutdown } from '../../../model/node/restart-window.js';
 import { hasReason, reason } from '../../../model/reasons/reasons.js';
 import type { DiskShortage, NodeDescription, NodeStatus } from '../../../model/types.js';
 import { truncate } from '../sessions/node-input.js';
-import { diskState } from './disk-state.js';
 
 type NodeState = Pick<NodeStatus, 'State' | 'Message' | 'Reasons'>;
 
@@ -36,4 +35,30 @@ export const silentNode: NodeState = {
 /** Whether the node is down because of missing heartbeats, and not because of its engine. */
 export function isMarkedSilent(status: NodeStatus | null | undefined): boolean {
   return status?.State === 'down' && hasReason(status, 'node-silent');
+}
+
+const wordsByLack: ReadonlyMap<string, string> = new Map([
+  ['space', 'is nearly full'],
+  ['inodes', 'is nearly out of inodes'],
+  ['read-only', 'is read-only'],
+  ['writes', 'ran out of space for a container'],
+]);
+
+/** What the status of a node says of its disks. It has no free space, so that it changes only with a shortage and its rare measurements. */
+export function diskState(shortages: readonly DiskShortage[]): Pick<NodeStatus, 'Message' | 'Reasons'> {
+  const found = (['engine', 'state'] as const).flatMap((use) => {
+    const shortage = shortages.find(({ Use, Lacks }) => Use === use && wordsByLack.has(Lacks));
+    if (shortage === undefined) return [];
+    const { Directory, Lacks, Consumers } = shortage;
+    const facts = { directory: truncate(Directory), lacks: Lacks };
+    const owner = use === 'engine' ? 'the engine' : 'the state directory';
+    return {
+      text: `the disk of ${owner} (${facts.directory}) ${wordsByLack.get(facts.lacks)}`,
+      why:
+        use === 'engine'
+          ? reason('disk-low', { ...facts, consumers: truncate(Consumers ?? '') })
+          : reason('state-disk-low', facts),
+    };
+  });
+  return { Message: found.map(({ text }) => text).join('; '), Reasons: found.map(({ why }) => why) };
 }

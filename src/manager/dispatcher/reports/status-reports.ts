@@ -1,6 +1,5 @@
-import type { Logger } from 'winston';
-import type { Clock } from '../../../model/async/clock.js';
 import { messageOf } from '../../../model/errors.js';
+import type { Runtime } from '../../../model/runtime.js';
 import type { Node, NodeDescription, NodeReport, TaskReport } from '../../../model/types.js';
 import type { Proposer, View } from '../../../store/view.js';
 import { validateDescription, validateStatus } from '../sessions/node-input.js';
@@ -8,11 +7,9 @@ import type { Session } from '../sessions/session.js';
 import { mergeDescription, nodeState, silentNode } from './node-state.js';
 import { ReportCommitter } from './report-committer.js';
 
-export interface StatusReportsOptions {
+export interface StatusReportsOptions extends Pick<Runtime, 'clock' | 'log'> {
   store: View;
   proposer: Proposer;
-  clock: Clock;
-  log: Logger;
 }
 
 /** Checks what nodes report on themselves and their tasks, and commits it. It also marks lost nodes as down. */

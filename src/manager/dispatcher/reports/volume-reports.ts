@@ -1,9 +1,8 @@
-import type { Logger } from 'winston';
-import { type Clock, timestamp } from '../../../model/async/clock.js';
+import { timestamp } from '../../../model/async/clock.js';
 import { codeOf, messageOf } from '../../../model/errors.js';
 import { newID } from '../../../model/ids.js';
-import type { Random } from '../../../model/random.js';
-import type { Cluster, Task, Volume, VolumeChange, VolumeReport } from '../../../model/types.js';
+import type { Runtime } from '../../../model/runtime.js';
+import type { Task, Volume, VolumeChange, VolumeReport } from '../../../model/types.js';
 import { isNamedVolume } from '../../../model/volume/storage.js';
 import type { Change, Commit, Proposer, View } from '../../../store/view.js';
 import { isUnderWay } from '../../volumes/changes.js';
@@ -14,12 +13,9 @@ import { validateVolumeReport } from '../sessions/node-input.js';
 const operations_max = 500;
 const retry_ms = 250;
 
-export interface VolumeReportsOptions {
+export interface VolumeReportsOptions extends Pick<Runtime, 'clock' | 'random' | 'log'> {
   store: View;
   proposer: Proposer;
-  clock: Clock;
-  random: Random;
-  log: Logger;
 }
 
 /** Keeps the volumes in the store in step with the latest report of each node that has a session with this manager. */
@@ -49,8 +45,6 @@ export class VolumeReports {
     if (kind === 'Volume') this.#markDue(((after ?? before) as Volume).NodeID);
     else if (kind === 'Task' && hasStartedWithVolume(before as Task | undefined, after as Task | undefined))
       this.#markDue((after as Task).NodeID); // the volume has an owner and data now
-    else if (kind === 'Cluster' && (before as Cluster)?.FeatureLevel !== (after as Cluster)?.FeatureLevel)
-      for (const nodeID of this.#reports.keys()) this.#markDue(nodeID);
     else if (kind === 'VolumeChange' && after !== undefined && !isUnderWay(after as VolumeChange)) {
       // Unknown generations of its volumes have waited for its end.
       for (const { Name } of (after as VolumeChange).Volumes)

@@ -1,7 +1,6 @@
-import type { Logger } from 'winston';
-import type { Clock } from '../../../model/async/clock.js';
 import { heartbeat_ms_default, missedHeartbeats_max } from '../../../model/node/heartbeats.js';
 import { restartWindow_ms } from '../../../model/node/restart-window.js';
+import type { Runtime } from '../../../model/runtime.js';
 import { isLaterState } from '../../../model/task/task-states.js';
 import type { Node } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
@@ -14,11 +13,9 @@ import { SessionExpiry } from './session-expiry.js';
 /** Sweeps in a heartbeat period: most while something may expire soon, and one or two while all managers are idle. With the default period the usual ones come with the ticks of the StallTolerantClock. */
 const sweepsPerHeartbeat = { most: 5, usual: 2 };
 
-export interface FailureDetectorOptions {
+export interface FailureDetectorOptions extends Pick<Runtime, 'clock' | 'log'> {
   self: string;
   store: View;
-  clock: Clock;
-  log: Logger;
   heartbeat_ms(): number;
   /** See HeartbeatPeriod. */
   moveWindow_ms?(): number;

@@ -152,8 +152,7 @@ export class ConnectionDraining {
         const isStream = this.activity.get(flow.key)?.detector.isStream(now);
         if (verdict === 'busy') busy.add(isStream ? streamsOf(retired.taskID) : retired.taskID);
         const key = `${flow.protocol} ${flow.address} ${flow.port}`;
-        const redirects = moves.get(key) ?? { taskID: retired.taskID, flows: [], isAll: true };
-        moves.set(key, redirects);
+        const redirects = moves.getOrInsertComputed(key, () => ({ taskID: retired.taskID, flows: [], isAll: true }));
         if (verdict === 'moves') redirects.flows.push(flow);
         else if (flow.protocol === 'udp') redirects.isAll = false;
       }

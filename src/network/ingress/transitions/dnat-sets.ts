@@ -4,10 +4,7 @@ import { type AddressFamily, looksLikeIPv6 } from '../../../model/network/ip.js'
 export function dnatSets(
   destinations: ReadonlySet<string>,
   family: AddressFamily,
-): {
-  ports: Map<string, string>;
-  addresses: Map<string, string>;
-} {
+): { ports: Map<string, string>; addresses: Map<string, string> } {
   const ports = new Map<string, string>();
   const addresses = new Map<string, string>();
   for (const destination of destinations) {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { ShoalError } from '../../../../src/model/errors.js';
-import { healthCheckOf } from '../../../../src/worker/engine/health-check.js';
+import { healthCheckOf } from '../../../../src/worker/engine/container-health.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
 import { SimulatedEngine } from '../../../helpers/worker/simulated-engine.js';
 import { assignedTask, WorkerNode } from '../../../helpers/worker/worker-node.js';

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { connectedTasks } from '../../../../../src/manager/dispatcher/draining/connected-tasks.js';
+import { connectedTasks } from '../../../../../src/manager/dispatcher/draining/drain-coordinator.js';
 import { DrainGate } from '../../../../../src/manager/dispatcher/draining/drain-gate.js';
 import type { Session } from '../../../../../src/manager/dispatcher/sessions/session.js';
 import { complete } from '../../../../../src/model/encoding/codec.js';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { PassThrough } from 'node:stream';
 import * as fc from 'fast-check';
-import { ConflatingStream } from '../../../../../src/manager/dispatcher/draining/conflating-stream.js';
+import { ConflatingStream } from '../../../../../src/manager/dispatcher/draining/manager-peers.js';
 import { ReportBuffer } from '../../../../../src/manager/dispatcher/reports/report-buffer.js';
 import { ReportCommitter } from '../../../../../src/manager/dispatcher/reports/report-committer.js';
 import { complete } from '../../../../../src/model/encoding/codec.js';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { ReconcileQueue } from '../../../../../src/manager/controllers/services/reconcile-queue.js';
-import { diskState } from '../../../../../src/manager/dispatcher/reports/disk-state.js';
+import { diskState } from '../../../../../src/manager/dispatcher/reports/node-state.js';
 import { complete } from '../../../../../src/model/encoding/codec.js';
 import { explained, reason, reasonCodeOf } from '../../../../../src/model/reasons/reasons.js';
 import type { ServiceSpecInit, Task } from '../../../../../src/model/types.js';
