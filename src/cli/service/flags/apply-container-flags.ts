@@ -1,5 +1,4 @@
-import type { ContainerSpec } from '../../../model/api-types.js';
-import { type ConfigReference, type SecretReference } from '../../../model/api-types.js';
+import type { ConfigReference, ContainerSpec, SecretReference } from '../../../model/api-types.js';
 import { messageOf } from '../../../model/errors.js';
 import { mergeCapabilities } from '../../../model/service/capabilities.js';
 import { splitWords } from '../../../model/shell-words.js';

@@ -18,6 +18,7 @@ export const stackRoutes: Record<string, Answer> = {
   'GET /networks/host': { Id: 'host', Name: 'host', Scope: 'swarm', Driver: 'host' },
   'GET /networks/local': { Id: 'local', Name: 'local', Scope: 'local', Driver: 'bridge' },
   'GET /shoal/stacks/s/history': { Deployments: [], ChangedServices: [] },
+  'POST /shoal/stacks/s/project': {},
   [deployRoute]: ({ body }: Recorded): DeployResult => ({
     Steps: ((body as DeployRequest).Services ?? []).map(({ Spec }) => ({
       Kind: 'service',
