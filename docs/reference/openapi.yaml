@@ -4323,12 +4323,6 @@ paths:
             application/json:
               schema:
                 $ref: "#/components/schemas/Error"
-        "501":
-          description: The node is older than 0.3.0
-          content:
-            application/json:
-              schema:
-                $ref: "#/components/schemas/Error"
         "503":
           description: The node is unreachable
           content:
@@ -4415,12 +4409,6 @@ paths:
             application/json:
               schema:
                 $ref: "#/components/schemas/Error"
-        "501":
-          description: The node is older than 0.3.0
-          content:
-            application/json:
-              schema:
-                $ref: "#/components/schemas/Error"
         "503":
           description: The node is unreachable
           content:
@@ -4469,12 +4457,6 @@ paths:
           $ref: "#/components/responses/Forbidden"
         "409":
           description: The node is installing a package
-          content:
-            application/json:
-              schema:
-                $ref: "#/components/schemas/Error"
-        "501":
-          description: The node is older than 0.3.0
           content:
             application/json:
               schema:
@@ -4909,6 +4891,7 @@ components:
             - deploy
             - exec
             - image-update
+            - migrate
             - move
             - outcome
             - port-forward
@@ -5085,23 +5068,6 @@ components:
             - Nodes
             - Node
           description: Present while `shoal upgrade --all` is running. `Node` is the node being upgraded.
-        Defaults:
-          type: object
-          properties:
-            Version:
-              type: string
-            Latest:
-              type: string
-            OldSettings:
-              type: number
-            IsUpgrading:
-              type: boolean
-          required:
-            - Version
-            - Latest
-            - OldSettings
-            - IsUpgrading
-          description: "Present while settings have an older default. `IsUpgrading`: they cannot be adopted yet, because a manager runs an older version."
       required:
         - Nodes
         - NodesActive
@@ -5792,7 +5758,7 @@ components:
           description: "In the first line: how many older events `tail` leaves out."
         IsDurable:
           type: boolean
-          description: "In the first line: whether all managers are new enough to store events and messages."
+          description: "In the first line: always true."
       required:
         - Events
         - Warnings
@@ -7823,7 +7789,7 @@ components:
           description: trusted instead of the public roots
         IncludesLogs:
           type: boolean
-          description: send log lines and health check output; the default in clusters created by 0.4.0 or newer
+          description: send log lines and health check output; the default for a new receiver
         IncludesDeployments:
           type: boolean
           description: send the outcomes of stack deployments and rollbacks
@@ -8753,7 +8719,7 @@ components:
             type: string
         CanRunJobs:
           type: boolean
-          description: the daemon supports RunJobs in a deployment; older daemons ignore it
+          description: always true
       required:
         - Deployments
         - ChangedServices
