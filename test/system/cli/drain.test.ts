@@ -16,7 +16,7 @@ describe('shoal node drain', () => {
     });
     daemon = await startFakeDaemon({
       'GET /nodes/node-1': { ID: 'n1', Version: { Index: 5 }, Spec: { Role: 'worker', Availability: 'active' } },
-      'POST /nodes/n1/update': {},
+      'POST /shoal/nodes/node-1/drain': {},
       'GET /tasks': () => [
         ...Array.from({ length: Math.max(0, left--) }, (_, at) => task(at + 1)),
         { ...task(9), Status: { State: 'shutdown' } },
@@ -36,7 +36,7 @@ describe('shoal node drain', () => {
       'node-1: drained',
       '',
     ]);
-    assert.equal((daemon.sent('POST /nodes/n1/update') as { Availability: string }).Availability, 'drain');
+    assert.ok(daemon.requests.some(({ method, path }) => method === 'POST' && path === '/shoal/nodes/node-1/drain'));
   });
 
   it('fails when tasks are left after the timeout, and names them', async () => {
