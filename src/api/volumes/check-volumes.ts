@@ -106,10 +106,9 @@ class MountCheck {
         describeDriver(requested, mount.VolumeOptions?.Labels),
       ];
       const settings = `has ${has}, but ${this.#service} asks for ${has === wants ? 'another secret in these options' : wants}`;
-      const group = groups.get(name + settings) ?? { name, settings, volumes: [], isGrave: false };
+      const group = groups.getOrInsert(name + settings, { name, settings, volumes: [], isGrave: false });
       group.volumes.push(volume);
       group.isGrave ||= differs && isNew && this.#isInTheWay(volume);
-      groups.set(name + settings, group);
     }
     const gravestFirst = [...groups.values()].sort((a, b) => Number(b.isGrave) - Number(a.isGrave));
     return gravestFirst.slice(0, findings_max).map(({ name, settings, volumes, isGrave }) => ({

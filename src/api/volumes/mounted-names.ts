@@ -10,16 +10,15 @@ import type { View } from '../../store/view.js';
 const anyID = '[0-9a-z]{25}';
 const exampleID = '0'.repeat(25);
 const constant = /^(?:\.Service\.(?:Name|Labels\.\w+)|index \.Service\.Labels "[^"\\]*")$/;
-const escaped = (text: string) => text.replace(/\W/g, '\\$&');
 
 /** Of each placeholder that differs from task to task: its values, as a regular expression. */
 function placeholdersOf(nodes: readonly Node[], serviceName: string): ReadonlyMap<string, string> {
   const ofNodes = (read: (node: Node) => string | undefined) =>
-    [...new Set(nodes.map((node) => escaped(read(node) ?? '')))].join('|');
+    [...new Set(nodes.map((node) => RegExp.escape(read(node) ?? '')))].join('|');
   return new Map([
     ['.Service.ID', anyID],
     ['.Task.ID', anyID],
-    ['.Task.Name', `${escaped(serviceName)}\\.[0-9a-z]+\\.${anyID}`],
+    ['.Task.Name', `${RegExp.escape(serviceName)}\\.[0-9a-z]+\\.${anyID}`],
     ['.Task.Slot', `\\d+|${ofNodes(({ ID }) => ID)}`],
     ['.Node.ID', ofNodes(({ ID }) => ID)],
     ['.Node.Hostname', ofNodes(({ Description }) => Description?.Hostname)],
@@ -101,11 +100,11 @@ export class MountedNames {
     const placeholders = placeholdersOf(nodes, this.spec.Name);
     const seen = new Set<string>();
     const parts = this.mount.Source.split(/\{\{(.*?)\}\}/s).map((part, at) => {
-      if (at % 2 === 0) return escaped(part);
+      if (at % 2 === 0) return RegExp.escape(part);
       const action = part.trim();
       if (constant.test(action)) {
         const value = this.#expand(complete('Mount', { Source: `{{${action}}}` }), undefined).Source;
-        return value === `{{${action}}}` ? undefined : escaped(value);
+        return value === `{{${action}}}` ? undefined : RegExp.escape(value);
       }
       const [values, group] = [placeholders.get(action), action.replaceAll('.', '')];
       if (seen.has(action)) return values && `\\k<${group}>`;

@@ -1,4 +1,4 @@
-import { isUnderWay } from '../../manager/volumes/changes.js';
+import { changesUnderWay } from '../../manager/volumes/changes.js';
 import { shownText, withHostPaths } from '../../manager/volumes/shown-text.js';
 import { copiesToContinueFrom, isPromotable, standbysIn } from '../../manager/volumes/standby.js';
 import { complete } from '../../model/encoding/codec.js';
@@ -78,7 +78,7 @@ export function moveDetailsOf(view: View, volume: Volume): Partial<VolumeDetails
     const State = Purpose === 'moved' || Purpose === 'replaced' ? 'old-copy' : Purpose;
     return { State, Copy: describeCopy(view, part.copy), CopyOf: part.of ?? '' };
   }
-  const changes = [...view.list('VolumeChange')].filter((one) => isUnderWay(one) && volumeNamesOf(one).includes(name));
+  const changes = changesUnderWay(view).filter((one) => volumeNamesOf(one).includes(name));
   if (changes.some(({ FromNodeID, ToNodeID }) => ToNodeID === NodeID && FromNodeID !== NodeID))
     return { State: 'incoming' };
   const Standbys = standbysFrom(view, NodeID, name).map((copy) => describeCopy(view, copy));

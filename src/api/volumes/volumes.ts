@@ -105,7 +105,7 @@ async function describe(api: Api, context: RequestContext, view: View, volumes: 
   const failed = new Map<string, Node[]>();
   for (const node of nodes) {
     const failure = usages.get(node.ID)?.failure;
-    if (failure !== undefined) failed.set(failure, [...(failed.get(failure) ?? []), node]);
+    if (failure !== undefined) failed.getOrInsert(failure, []).push(node);
   }
   return {
     Volumes: volumes.map((volume) => describers.get(volume.NodeID)!.describe(volume)),

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import fs from 'node:fs';
 import { contentAt } from './file-contents.js';
 
@@ -9,7 +9,7 @@ const limits = { entries: 500, bytes: 4 * 1024 ** 2 };
 export function fingerprintOf(path: string, shared: ReadonlySet<string>): string {
   const { ino, birthtimeMs } = fs.lstatSync(path);
   const lines = listContents(path, shared) ?? [ino, birthtimeMs];
-  return createHash('sha256').update(JSON.stringify(lines)).digest('hex').slice(0, 16);
+  return hash('sha256', JSON.stringify(lines)).slice(0, 16);
 }
 
 /** Undefined beyond the limits, at a network file system, or if files disappear meanwhile. */

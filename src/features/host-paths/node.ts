@@ -1,9 +1,13 @@
+import { type Stats, unwatchFile, watchFile } from 'node:fs';
 import { json } from 'node:stream/consumers';
 import { ProgramContainers } from '../../worker/helper-containers/program-containers.js';
 import type { StartNodeFeature } from '../../worker/tasks/node-feature.js';
 import type { InspectedPath } from './lost-paths.js';
 import { PathReporter } from './path-reporter.js';
-import { watchUploadedFile } from './upload-watcher.js';
+
+/** Its installation, a new version, and the application's first write. Each report starts a container. */
+const reportedChanges_max = 3;
+const poll_ms = 1_000;
 
 /** Looks from a container: the daemon's unit hides /home, and the daemon may itself run in a container. */
 export const startPathReporter: StartNodeFeature = (node) => {
@@ -24,3 +28,16 @@ export const startPathReporter: StartNodeFeature = (node) => {
   };
   return new PathReporter(node, inspect, watchUploadedFile);
 };
+
+/** Returns the function that ends the watch. */
+function watchUploadedFile(path: string, onChange: () => void): () => void {
+  let changes = 0;
+  const end = () => unwatchFile(path, listener);
+  const listener = (now: Stats, before: Stats) => {
+    if (now.mtimeMs === before.mtimeMs) return;
+    onChange();
+    if (++changes === reportedChanges_max) end();
+  };
+  watchFile(path, { interval: poll_ms, persistent: false }, listener);
+  return end;
+}

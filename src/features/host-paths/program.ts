@@ -13,14 +13,9 @@ createInterface({ input: process.stdin }).once('line', (line) => {
     if (!['directory', 'empty', 'data-file'].includes(Kind)) return { Kind };
     const resolved = resolveOnHost(root, path)!;
     const Fingerprint = fingerprintOf(resolved, shared);
-    if (Kind === 'data-file')
-      return { Kind, Fingerprint, IsLinked: isLinked(root, path), IsSQLite: isSQLite(resolved) };
-    return {
-      Kind,
-      Fingerprint,
-      IsLinked: isLinked(root, path),
-      IsMountPoint: statSync(resolved).dev !== statSync(dirname(resolved)).dev,
-    };
+    const IsLinked = isLinked(root, path);
+    if (Kind === 'data-file') return { Kind, Fingerprint, IsLinked, IsSQLite: isSQLite(resolved) };
+    return { Kind, Fingerprint, IsLinked, IsMountPoint: statSync(resolved).dev !== statSync(dirname(resolved)).dev };
   });
   process.stdout.write(JSON.stringify(found), () => process.exit());
 });

@@ -47,7 +47,7 @@ function withUnguardedTask(found: Judgement, { view, service }: JudgedService): 
 
 function withWaitingTask(found: Judgement, { view, service }: JudgedService): Judgement {
   const isWaiting = ({ DesiredState, Status }: Task) =>
-    !isStopRequested(DesiredState) && (hasReason(Status, 'lease-held') || hasReason(Status, 'lease-unanswered'));
+    !isStopRequested(DesiredState) && hasReason(Status, 'lease-held', 'lease-unanswered');
   const task = [...view.tasksOfService(service.ID)].find(isWaiting);
   if (task === undefined) return found;
   const problem = serviceProblem('lease-awaited', service, {

@@ -1,6 +1,6 @@
 import type { Controller, ControllerPlan, FeatureController } from '../../manager/controllers/controller.js';
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
-import { isUnderWay } from '../../manager/volumes/changes.js';
+import { changesUnderWay, isUnderWay } from '../../manager/volumes/changes.js';
 import { isActive } from '../../model/node/availability.js';
 import type { OperationInit, Task, VolumeChange } from '../../model/types.js';
 import { volumeNamesOf } from '../../model/volume/copies.js';
@@ -23,10 +23,8 @@ function concerns({ kind, before, after }: Change, view: View): boolean {
   if (view.count('VolumeChange') + view.count('VolumeCopy') === 0) return false;
   if (kind !== 'Task') return ['Lease', 'Node', 'Service', 'Volume', 'VolumeLocation'].includes(kind);
   const { NodeID, ServiceName } = (after ?? before) as Task;
-  return [...view.list('VolumeChange')].some(
-    (change) =>
-      isUnderWay(change) &&
-      (change.FromNodeID === NodeID || change.Uses.some((use) => use.ServiceName === ServiceName)),
+  return changesUnderWay(view).some(
+    (change) => change.FromNodeID === NodeID || change.Uses.some((use) => use.ServiceName === ServiceName),
   );
 }
 

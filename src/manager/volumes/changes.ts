@@ -11,6 +11,8 @@ export function isUnderWay({ Phase }: VolumeChange): boolean {
   return Phase !== 'done' && Phase !== 'failed';
 }
 
+export const changesUnderWay = (view: View): VolumeChange[] => [...view.list('VolumeChange')].filter(isUnderWay);
+
 /** Whether it gives the volumes the data of a copy or a backup. */
 export function replacesData({ Kind }: VolumeChange): boolean {
   return Kind === 'promotion' || Kind === 'restore';
@@ -67,7 +69,7 @@ export function closedVolumes(view: View): ClosedVolumes[] {
   const closed: ClosedVolumes[] = [...view.list('VolumeCopy')]
     .filter(({ IsInPlace, Retired }) => IsInPlace && !Retired?.IsHeld)
     .map((copy) => ({ nodeID: copy.NodeID, names: volumeNamesOf(copy), kind: 'move' }));
-  for (const change of [...view.list('VolumeChange')].filter(isUnderWay)) {
+  for (const change of changesUnderWay(view)) {
     const { FromNodeID, ToNodeID, Kind: kind } = change;
     const close = (nodeID: string | undefined) => closed.push({ nodeID, names: volumeNamesOf(change), kind });
     if (FromNodeID !== ToNodeID) close(FromNodeID === '' ? undefined : ToNodeID);

@@ -6,7 +6,7 @@ import { generationIn, historyOf } from '../../model/volume/generations.js';
 import { nameOfVolume } from '../../model/volume/storage.js';
 import type { View } from '../../store/view.js';
 import { updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
-import { closedVolumes, isUnderWay, replicaOf } from './changes.js';
+import { changesUnderWay, closedVolumes, replicaOf } from './changes.js';
 import { currentData, volumeLocationID, volumeOfData, writeLocation } from './replica-data.js';
 import { isPromotable, standbysOf } from './standby.js';
 
@@ -65,7 +65,7 @@ function unknownDirectory(
 
 function isUnknown(view: View, volume: Volume, { Volume: name, Index }: VolumeGeneration): boolean {
   if (volume.IsMissing || Index <= (volume.Generation ?? 0)) return false;
-  const isChanging = [...view.list('VolumeChange')].some((one) => isUnderWay(one) && volumeNamesOf(one).includes(name));
+  const isChanging = changesUnderWay(view).some((one) => volumeNamesOf(one).includes(name));
   return !isChanging && !closedVolumes(view).some((one) => one.nodeID === volume.NodeID && one.names.includes(name));
 }
 

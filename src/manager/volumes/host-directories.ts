@@ -103,9 +103,7 @@ const isRecorded = (view: View, path: string) => [...view.volumesNamed(directory
 /** Nested mounts of a stack have one, the outermost, so their services stay together. */
 export function hostDirectoriesOf(view: View, spec: ServiceSpec | null | undefined): readonly DataDirectory[] {
   if (!spec?.TaskTemplate?.ContainerSpec?.Mounts.length) return [];
-  const { directories } = derivedFrom(view);
-  if (!directories.has(spec)) directories.set(spec, findDirectories(view, spec));
-  return directories.get(spec)!;
+  return derivedFrom(view).directories.getOrInsertComputed(spec, () => findDirectories(view, spec));
 }
 
 function findDirectories(view: View, spec: ServiceSpec): DataDirectory[] {

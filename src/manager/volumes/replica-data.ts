@@ -115,7 +115,7 @@ export function recordLocations(view: View, removed: Iterable<Task>): Map<string
     const taskID = data.task!.ID;
     const isKnown = (view.get('VolumeLocation', id)?.TaskIndex ?? 0) >= data.index;
     if (!removedIDs.has(taskID) || !data.isLocal || isKnown || view.get('Node', data.nodeID) === undefined) continue;
-    operations.set(taskID, [...(operations.get(taskID) ?? []), writeLocation(view, data)]);
+    operations.getOrInsert(taskID, []).push(writeLocation(view, data));
   }
   return operations;
 }

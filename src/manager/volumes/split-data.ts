@@ -7,7 +7,7 @@ import { isPathWithin } from '../../model/volume/directories.js';
 import { hostMountsOf } from '../../model/volume/host-mounts.js';
 import { isExternalVolume } from '../../model/volume/requests.js';
 import { type View, wholeView } from '../../store/view.js';
-import { isUnderWay } from './changes.js';
+import { changesUnderWay } from './changes.js';
 import { hasData, hostDirectoriesOf, hostPathOn, takesAnyContent, usesOneCopy } from './host-directories.js';
 import { tracksData } from './implicit-mounts.js';
 import { currentData, type ReplicaData } from './replica-data.js';
@@ -114,7 +114,7 @@ function isKnownCopy(view: View, source: string, home: Node, node: Node): boolea
     [...view.list('VolumeCopy')].some(
       (copy) => copy.IsInPlace && copy.NodeID === node.ID && volumeNamesOf(copy).includes(source),
     ) ||
-    [...view.list('VolumeChange')].some((change) => isUnderWay(change) && volumeNamesOf(change).includes(source))
+    changesUnderWay(view).some((change) => volumeNamesOf(change).includes(source))
   );
 }
 

@@ -57,8 +57,7 @@ export function anonymousMountsOf(view: View, tasks: readonly Task[]): ReadonlyM
   for (const nodeID of new Set(nodeOf.values())) {
     for (const { Description } of view.volumesOfNode(nodeID)) {
       const mount = Description?.Anonymous;
-      if (mount && nodeOf.get(mount.TaskID) === nodeID)
-        mounts.set(mount.TaskID, [...(mounts.get(mount.TaskID) ?? []), mount]);
+      if (mount && nodeOf.get(mount.TaskID) === nodeID) mounts.getOrInsert(mount.TaskID, []).push(mount);
     }
   }
   return mounts;

@@ -50,10 +50,9 @@ export function unfitNodes(view: View, request: VolumeRequest): NodeExclusion[] 
     const mount = mountOn(node.ID);
     const why = judge.unfitness(mount, view.volumeOn(node.ID, mount.Source));
     if (why === undefined) continue;
-    const group = unfit.get(why) ?? { name: mount.Source, nodes: [] };
+    const group = unfit.getOrInsert(why, { name: mount.Source, nodes: [] });
     if (group.name !== mount.Source) group.name = written.Source;
     group.nodes.push(node);
-    unfit.set(why, group);
   }
   return [...unfit].map(([why, { name, nodes }]) => ({
     nodeIDs: new Set(nodes.map(({ ID }) => ID)),
@@ -108,9 +107,7 @@ class VolumeJudge {
   }
 
   #isShared(mount: Mount): boolean {
-    const isShared = this.#sharedByHand.get(mount.Source) ?? isSharedByHand(this.view, mount);
-    this.#sharedByHand.set(mount.Source, isShared);
-    return isShared;
+    return this.#sharedByHand.getOrInsertComputed(mount.Source, () => isSharedByHand(this.view, mount));
   }
 
   /** A service whose options differed before anybody checked them goes on with the storage that it has. Its deployments warn of that. */

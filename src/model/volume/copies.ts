@@ -11,6 +11,11 @@ export function copyVolumeName(copyID: string, volume?: string): string {
   return volume === undefined ? `shoal-copy-${copyID}` : `shoal-copy-${copyID}-${volume}`;
 }
 
+/** All volumes of a copy, that of its state first. */
+export function copyVolumeNames(copyID: string, volumes: readonly string[]): string[] {
+  return [undefined, ...volumes].map((volume) => copyVolumeName(copyID, volume));
+}
+
 export function volumeNamesOf({ Volumes }: Pick<VolumeCopy, 'Volumes'>): string[] {
   return Volumes.map(({ Name }) => Name);
 }

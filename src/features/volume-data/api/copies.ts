@@ -3,7 +3,7 @@ import { sendJSON, sendWarnings } from '../../../api/http/response.js';
 import { propose } from '../../../api/objects/propose.js';
 import { describeCopy, hasLostSource } from '../../../api/volumes/volume-copies.js';
 import { retryOnConflict, updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
-import { isUnderWay } from '../../../manager/volumes/changes.js';
+import { changesUnderWay } from '../../../manager/volumes/changes.js';
 import { shownText } from '../../../manager/volumes/shown-text.js';
 import { isPromotable, isStandby } from '../../../manager/volumes/standby.js';
 import { toJSON } from '../../../model/encoding/message-json.js';
@@ -46,7 +46,7 @@ export async function discardCopy(api: Api, context: RequestContext): Promise<vo
 
 /** Why the copy is needed now. */
 function useOf(view: View, copy: VolumeCopy): string | undefined {
-  const change = [...view.list('VolumeChange')].find((one) => isUnderWay(one) && one.CopyID === copy.ID);
+  const change = changesUnderWay(view).find((one) => one.CopyID === copy.ID);
   if (change !== undefined) {
     const { noun } = wordsOf(change);
     if (change.Phase === 'installing') return `a ${noun} is putting this copy in place`;

@@ -8,7 +8,7 @@ import { joinedNames } from '../../../model/text.js';
 import type { StartingReplica, Task, VolumeChange, VolumeMove, VolumeUse } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
-import { repositoryWarnings } from '../backups/move-warnings.js';
+import { isFolder } from '../backups/labels.js';
 import { formerCopyID, oldCopyID } from '../changes/endings.js';
 import { replicaName } from '../changes/group.js';
 import { progressOf } from '../changes/progress.js';
@@ -157,4 +157,18 @@ function pauseOf_ms(view: View, { Uses, StoppedAt, ToNodeID }: VolumeChange): nu
       .filter((pause_ms) => pause_ms > 0),
   );
   return Math.max(0, ...pauses.filter((some) => some.length > 0).map((some) => Math.min(...some)));
+}
+
+/** For volumes that leave the node on which their repository is a directory. */
+function repositoryWarnings(view: View, { Uses, FromNodeID, ToNodeID }: VolumeChange): string[] {
+  const [from, to] = [FromNodeID, ToNodeID].map((id) => nodeNameByID(view, id));
+  return [...view.list('VolumeBackup')]
+    .filter(
+      ({ Location, LastGood }) => isFolder(Location) && LastGood?.NodeID === FromNodeID && FromNodeID !== ToNodeID,
+    )
+    .filter(({ ServiceName, Slot }) => Uses.some((use) => use.ServiceName === ServiceName && use.Slot === Slot))
+    .map(
+      ({ ServiceName, Location }) =>
+        `the backups of ${ServiceName} are in ${Location} on ${from}; unless ${to} mounts that directory too, the next backup creates a new repository there`,
+    );
 }

@@ -9,7 +9,7 @@ import { copyWarningsOfDrain } from '../../../api/volumes/copy-warnings.js';
 import { previewChange, previewNodesOf } from '../../../manager/dry-run/preview.js';
 import { specChanges } from '../../../manager/dry-run/spec-changes.js';
 import { retryOnConflict, updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
-import { isUnderWay } from '../../../manager/volumes/changes.js';
+import { changesUnderWay, isUnderWay } from '../../../manager/volumes/changes.js';
 import { withHostPaths } from '../../../manager/volumes/shown-text.js';
 import { toJSON } from '../../../model/encoding/message-json.js';
 import { ShoalError } from '../../../model/errors.js';
@@ -81,9 +81,7 @@ function planMoving(api: Api, view: View, node: Node, rate: number, avoid: reado
   const deferred = changesFrom(view, node).flatMap((change) => (change.DefersDrain ? volumeNamesOf(change) : []));
   const obstacles = refused.filter(({ volumes }) => volumes.some((one) => deferred.includes(one)));
   const running = changesFrom(view, node).filter(isUnderWay);
-  const arriving = [...view.list('VolumeChange')].find(
-    (one) => isUnderWay(one) && one.Kind !== 'move' && one.ToNodeID === node.ID,
-  );
+  const arriving = changesUnderWay(view).find((one) => one.Kind !== 'move' && one.ToNodeID === node.ID);
   if (arriving !== undefined) {
     const what = `${wordsOf(arriving).noun} of ${volumeNamesOf(arriving).join(', ')}`;
     throw new ShoalError('conflict', `a ${what} on ${name} is in progress: wait for it to finish, or cancel it`);

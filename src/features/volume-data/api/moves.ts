@@ -5,7 +5,7 @@ import { isDryRun } from '../../../api/objects/dry-run.js';
 import { propose } from '../../../api/objects/propose.js';
 import { resolveVolume } from '../../../api/volumes/volumes.js';
 import { retryOnConflict, updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
-import { isUnderWay } from '../../../manager/volumes/changes.js';
+import { changesUnderWay, isUnderWay } from '../../../manager/volumes/changes.js';
 import { toJSON } from '../../../model/encoding/message-json.js';
 import { ShoalError } from '../../../model/errors.js';
 import { nodeNameByID } from '../../../model/node/node-names.js';
@@ -13,6 +13,7 @@ import type { Node, Volume, VolumeChange } from '../../../model/types.js';
 import { copyLabel, volumeNamesOf } from '../../../model/volume/copies.js';
 import { nameOfVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
+import { currentVolumes } from '../backups/api/requests.js';
 import { planMove } from '../changes/plan-move.js';
 import { creationOfChange } from '../changes/steps.js';
 import { volumeNameFor } from '../mounts/resolve-names.js';
@@ -53,20 +54,15 @@ export async function startMove(api: Api, context: RequestContext): Promise<void
 
 /** Of several with the name, those do not count that are known to have no current data, such as the one that a move has created. */
 function volumeToMove(view: View, reference: string, from: Node | undefined): Volume {
-  const moves = [...view.list('VolumeChange')].filter(
-    (one) => isUnderWay(one) && volumeNamesOf(one).includes(reference),
-  );
-  const isCurrent = ({ NodeID, IsGivenUp, IsMissing }: Volume) =>
-    !IsGivenUp && !IsMissing && !moves.some(({ FromNodeID, ToNodeID }) => ToNodeID === NodeID && FromNodeID !== NodeID);
-  const current = from === undefined ? [...view.volumesNamed(reference)].filter(isCurrent) : [];
+  const current = from === undefined ? currentVolumes(view, reference).filter(({ IsMissing }) => !IsMissing) : [];
   return current.length === 1 ? current[0]! : resolveVolume(view, reference, from);
 }
 
 /** Throws `conflict` if it goes to another node, is being cancelled, or is no move. */
 function moveUnderWay(view: View, volume: Volume, to: Node | undefined): VolumeChange | undefined {
   const reference = nameOfVolume(volume);
-  const change = [...view.list('VolumeChange')].find(
-    (one) => isUnderWay(one) && one.FromNodeID === volume.NodeID && volumeNamesOf(one).includes(reference),
+  const change = changesUnderWay(view).find(
+    (one) => one.FromNodeID === volume.NodeID && volumeNamesOf(one).includes(reference),
   );
   if (change === undefined) return undefined;
   const { noun } = wordsOf(change);

@@ -5,7 +5,7 @@ import { isDryRun } from '../../../api/objects/dry-run.js';
 import { propose } from '../../../api/objects/propose.js';
 import { hasLostSource } from '../../../api/volumes/volume-copies.js';
 import { retryOnConflict } from '../../../manager/replicated-store/optimistic-updates.js';
-import { isUnderWay } from '../../../manager/volumes/changes.js';
+import { changesUnderWay } from '../../../manager/volumes/changes.js';
 import { nodeOrRemoved } from '../../../manager/volumes/removed-nodes.js';
 import { copiesToContinueFrom, isPromotable } from '../../../manager/volumes/standby.js';
 import { toJSON } from '../../../model/encoding/message-json.js';
@@ -72,10 +72,9 @@ function sourceOfRequest(view: View, { query, params }: RequestContext): string 
 }
 
 function promotionUnderWay(view: View, { name, fromID, copyID }: Wanted): VolumeChange | undefined {
-  return [...view.list('VolumeChange')].find(
+  return changesUnderWay(view).find(
     (one) =>
       one.Kind === 'promotion' &&
-      isUnderWay(one) &&
       !one.IsCancelled &&
       volumeNamesOf(one).includes(name) &&
       one.FromNodeID === (fromID ?? one.FromNodeID) &&

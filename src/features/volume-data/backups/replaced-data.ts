@@ -6,7 +6,6 @@ import type { BackupSnapshot } from '../../../model/types.js';
 const prefix = '_replaced.';
 const kept_ms = 30 * 24 * 3_600_000;
 
-/** By its series, which nodes of all versions report. */
 export const isReplacedData = ({ Series }: BackupSnapshot): boolean => Series.startsWith(prefix);
 
 export const replacedSeriesOf = (restored: BackupSnapshot): string =>

@@ -1,6 +1,5 @@
 import { withPathsInErrors } from '../api/path-errors.js';
-import { backUpAll } from './api/back-up-all.js';
-import { cancelBackup, inspectBackup, listBackups, startBackup } from './api/backups.js';
+import { backUpAll, cancelBackup, inspectBackup, listBackups, startBackup } from './api/backups.js';
 import { startRestore } from './api/restore.js';
 import { listFilesOfSnapshot } from './api/snapshot-files.js';
 import { listSnapshots } from './api/snapshots.js';

@@ -3,7 +3,7 @@ import { isUpdating } from '../../../manager/reconcile/policy.js';
 import { isTaskPrepared, isTaskRunning } from '../../../manager/reconcile/slots/task-state.js';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { isNodeUp } from '../../../manager/status/service-slots.js';
-import { holdsTasks, isUnderWay, replacesData } from '../../../manager/volumes/changes.js';
+import { changesUnderWay, holdsTasks, replacesData } from '../../../manager/volumes/changes.js';
 import { isActive } from '../../../model/node/availability.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
 import { hasReason, nodeIDsOf } from '../../../model/reasons/reasons.js';
@@ -86,10 +86,8 @@ const steps: Readonly<Record<string, (move: Move) => Step>> = {
     const { view, change, from, to, group } = move;
     const nodes = [from.ID, to.ID];
     const isBusy = (other: VolumeChange) =>
-      isUnderWay(other) &&
-      other.Phase !== 'waiting' &&
-      (nodes.includes(other.FromNodeID) || nodes.includes(other.ToNodeID));
-    const other = [...view.list('VolumeChange')].find(isBusy);
+      other.Phase !== 'waiting' && (nodes.includes(other.FromNodeID) || nodes.includes(other.ToNodeID));
+    const other = changesUnderWay(view).find(isBusy);
     if (other !== undefined) return awaiting(move, 'another move on the same nodes');
     const node = nodeDisplayName(to);
     const settingAside = awaitingSetAside(move, to);
@@ -184,8 +182,7 @@ function completeOnceInstalled(move: Stage): OperationInit[] {
 
 /** Some get their node only once the tasks before them have stopped, or the one whose namespaces they share has started. */
 function isReady(successor: Task): boolean {
-  const { Status } = successor;
-  return isTaskPrepared(successor) || hasReason(Status, 'address-in-use') || hasReason(Status, 'namespaces');
+  return isTaskPrepared(successor) || hasReason(successor.Status, 'address-in-use', 'namespaces');
 }
 
 const liveTasksIn = ({ view, change }: Move) => change.Uses.flatMap((use) => liveTasksOf(view, use));

@@ -1,4 +1,4 @@
-import { isUnderWay, replacesData, replicaOf } from '../../../manager/volumes/changes.js';
+import { changesUnderWay, replacesData, replicaOf } from '../../../manager/volumes/changes.js';
 import { volumeNamesByNode } from '../../../manager/volumes/task-volumes.js';
 import { unplaceableOn } from '../../../manager/volumes/trial-placement.js';
 import { unconfirmedExclusion } from '../../../manager/volumes/volume-checks.js';
@@ -141,7 +141,7 @@ export function rivalObstacle(
   to: Node | undefined,
   { names }: MovingGroup,
 ): string | undefined {
-  for (const change of [...view.list('VolumeChange')].filter(isUnderWay)) {
+  for (const change of changesUnderWay(view)) {
     const name = volumeNamesOf(change).find((one) => names.includes(one));
     const meets = change.FromNodeID === (from?.ID ?? '') || [from?.ID, to?.ID].includes(change.ToNodeID);
     const target = view.get('Node', change.ToNodeID);

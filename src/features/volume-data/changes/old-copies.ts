@@ -1,5 +1,5 @@
 import { checkNodeState, updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
-import { isUnderWay } from '../../../manager/volumes/changes.js';
+import { changesUnderWay } from '../../../manager/volumes/changes.js';
 import { rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
 import { isCopyReported, isPromotable } from '../../../manager/volumes/standby.js';
 import type { OperationInit, Volume, VolumeCopy } from '../../../model/types.js';
@@ -65,7 +65,8 @@ export const isOnReadyNode = (view: View, { NodeID }: VolumeCopy): boolean =>
 
 /** Of an expired copy. A retired volume is meant to be deleted, so it does not wait for its node. */
 function mayBeNeeded(view: View, copy: VolumeCopy): boolean {
-  return (!copy.Retired && !isOnReadyNode(view, copy)) || mayBeTheLast(view, copy) || isPromoted(view, copy);
+  const isPromoted = changesUnderWay(view).some(({ CopyID }) => CopyID === copy.ID);
+  return (!copy.Retired && !isOnReadyNode(view, copy)) || mayBeTheLast(view, copy) || isPromoted;
 }
 
 /** Whether no node that is up has one of its volumes. */
@@ -81,8 +82,4 @@ function volumeAtHand(view: View, copy: VolumeCopy, name: string): Volume | unde
     !IsMissing && !IsGivenUp && !IsUnwritten && view.get('Node', NodeID)?.Status?.State === 'ready';
   const inherited = view.volumeOn(copy.HeirNodeID, name);
   return (inherited?.IsGivenUp === false ? [inherited] : [...view.volumesNamed(name)]).find(isAtHand);
-}
-
-function isPromoted(view: View, { ID }: VolumeCopy): boolean {
-  return [...view.list('VolumeChange')].some((change) => change.CopyID === ID && isUnderWay(change));
 }

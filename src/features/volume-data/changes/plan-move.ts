@@ -1,4 +1,4 @@
-import { isUnderWay, replicaOf } from '../../../manager/volumes/changes.js';
+import { changesUnderWay, replicaOf } from '../../../manager/volumes/changes.js';
 import { volumeLocationID } from '../../../manager/volumes/replica-data.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { ShoalError } from '../../../model/errors.js';
@@ -67,7 +67,7 @@ export function planDrain(
   avoided: readonly string[] = [],
 ): DrainPlan {
   const plan: DrainPlan = { moves: [], refused: [] };
-  const moving = [...view.list('VolumeChange')].filter((one) => isUnderWay(one) && one.FromNodeID === from.ID);
+  const moving = changesUnderWay(view).filter((one) => one.FromNodeID === from.ID);
   for (const group of groupsOn(view, from.ID)) {
     if (moving.flatMap(volumeNamesOf).some((name) => group.names.includes(name))) continue;
     if (!group.uses.some(({ ServiceName }) => view.byName('Service', ServiceName))) continue;

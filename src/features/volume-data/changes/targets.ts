@@ -1,4 +1,4 @@
-import { isUnderWay } from '../../../manager/volumes/changes.js';
+import { changesUnderWay } from '../../../manager/volumes/changes.js';
 import { isSchedulable } from '../../../model/node/availability.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import { joinedNames } from '../../../model/text.js';
@@ -16,7 +16,7 @@ export function candidateNodes(
   avoidedIDs: readonly string[],
   planned: readonly VolumeChange[] = [],
 ): Node[] {
-  const coming = [...planned, ...[...view.list('VolumeChange')].filter(isUnderWay)];
+  const coming = [...planned, ...changesUnderWay(view)];
   const loadOf = ({ ID }: Node) =>
     [...view.tasksOfNode(ID)].filter(isDesiredUp).length +
     coming.filter(({ ToNodeID }) => ToNodeID === ID).flatMap(({ Uses }) => Uses).length;

@@ -94,7 +94,6 @@ async function followDrain(
   await waitUntilDrained(context, references, below, { start_ms, timeout_ms });
 }
 
-/** Where the cluster moves no volumes yet, it is a plain drain. */
 async function drain(
   context: CommandContext,
   reference: string,

@@ -221,9 +221,7 @@ export class TreeSender {
   }
 
   private fileSystem(fd: number, { device }: FileStatus): number {
-    const type = this.fileSystemOf.get(device) ?? statfsSync(pathOfPinned(fd)).type;
-    this.fileSystemOf.set(device, type);
-    return type;
+    return this.fileSystemOf.getOrInsertComputed(device, () => statfsSync(pathOfPinned(fd)).type);
   }
 
   /**

@@ -1,4 +1,4 @@
-import { deferredNodeOf, isUnderWay, replicaOf } from '../../../manager/volumes/changes.js';
+import { changesUnderWay, deferredNodeOf, replicaOf } from '../../../manager/volumes/changes.js';
 import { rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
 import { standbysIn, standbysOf } from '../../../manager/volumes/standby.js';
 import { unconfirmedExclusion } from '../../../manager/volumes/volume-checks.js';
@@ -42,7 +42,7 @@ export function lostSources(view: View): Node[] {
 }
 
 export function lostVolumes(view: View): LostVolumes[] {
-  const changes = [...view.list('VolumeChange')].filter(isUnderWay);
+  const changes = changesUnderWay(view);
   return lostSources(view).flatMap((node) => {
     const changing = changes.filter(({ FromNodeID }) => FromNodeID === node.ID).flatMap(volumeNamesOf);
     return groupsOn(view, node.ID).flatMap((group) => {

@@ -1,4 +1,4 @@
-import { isUnderWay } from '../../../manager/volumes/changes.js';
+import { changesUnderWay } from '../../../manager/volumes/changes.js';
 import { isEmptied } from '../../../manager/volumes/emptied-volumes.js';
 import { rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
 import { nodeOrRemoved } from '../../../manager/volumes/removed-nodes.js';
@@ -23,7 +23,7 @@ export function lostGroups(view: View): LostGroup[] {
     !one.IsGivenUp &&
     !one.Description?.Anonymous &&
     (one.IsMissing || view.get('Node', one.NodeID)?.Status?.State === 'down' || isEmptied(view, one));
-  const changes = [...view.list('VolumeChange')].filter(isUnderWay);
+  const changes = changesUnderWay(view);
   return [...Map.groupBy([...view.list('Volume')].filter(isLost), ({ NodeID }) => NodeID)].flatMap(([id, volumes]) => {
     const node = nodeOrRemoved(view, id);
     if (node === undefined) return [];

@@ -1,5 +1,5 @@
 import type { FeaturePlanning } from '../../../manager/reconcile/feature-planning.js';
-import { isUnderWay } from '../../../manager/volumes/changes.js';
+import { changesUnderWay } from '../../../manager/volumes/changes.js';
 import { waitsOnLoss } from '../../../manager/volumes/lost-data.js';
 import { volumeLocationID } from '../../../manager/volumes/replica-data.js';
 import { volumeNamesByNode } from '../../../manager/volumes/task-volumes.js';
@@ -19,7 +19,7 @@ import { constraintAdvice, RecoveryOptions } from './recovery-options.js';
 export const lostVolumesPlanning: FeaturePlanning = {
   recoveryAdviser(view) {
     const groups = lostGroups(view);
-    const changes = [...view.list('VolumeChange')].filter(isUnderWay);
+    const changes = changesUnderWay(view);
     return (replica, source, nodeID) => {
       const name = volumeNamesByNode(view, source, replica)(nodeID);
       const lost = groups.find(({ node, names }) => node.ID === nodeID && names.includes(name));

@@ -3,7 +3,13 @@ import type Docker from 'dockerode';
 import { codeOf, ShoalError } from '../../../model/errors.js';
 import type { VolumeAlias, VolumeDescription } from '../../../model/types.js';
 import { isInStackDirectory } from '../../../model/volume/aliases.js';
-import { copierLabel, copierNamePrefix, copyLabel, copyVolumeName } from '../../../model/volume/copies.js';
+import {
+  copierLabel,
+  copierNamePrefix,
+  copyLabel,
+  copyVolumeName,
+  copyVolumeNames,
+} from '../../../model/volume/copies.js';
 import { boundDirectoryOf, isPathWithin } from '../../../model/volume/directories.js';
 import { recordBeside } from '../../../model/volume/upload-format.js';
 import { labelNames } from '../../../worker/container/labels.js';
@@ -36,11 +42,6 @@ export interface HostDirectory {
 export const mountSourceOf = ({ path, included }: HostDirectory): string => (included ? dirname(path) : path);
 
 export type NodeAlias = VolumeAlias & { repositories?: readonly string[] };
-
-/** All volumes of a copy, that of its state first. */
-export function copyVolumeNames(copyID: string, volumes: readonly string[]): string[] {
-  return [undefined, ...volumes].map((volume) => copyVolumeName(copyID, volume));
-}
 
 /** Throws unless the volume's data is in the engine's own folder. */
 export function requirePlainVolume({ Name, Driver, Options }: Omit<EngineVolume, 'Mountpoint'>): void {

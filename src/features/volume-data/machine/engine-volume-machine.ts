@@ -3,7 +3,7 @@ import { messageOf, ShoalError } from '../../../model/errors.js';
 import type { DiskReserve } from '../../../model/node/disks.js';
 import type { Runtime } from '../../../model/runtime.js';
 import type { VolumeDescription } from '../../../model/types.js';
-import { copyVolumeName } from '../../../model/volume/copies.js';
+import { copyVolumeName, copyVolumeNames } from '../../../model/volume/copies.js';
 import type { Dialer, IdentityOf } from '../../../security/identity.js';
 import type { EngineAccess } from '../../../worker/engine/engine-requests.js';
 import { ProgramContainers, type RunningProgram } from '../../../worker/helper-containers/program-containers.js';
@@ -13,7 +13,7 @@ import { startTransfer } from '../copier/transfer.js';
 import type { VolumeProtection } from '../protection/volume-protection.js';
 import { ResticMachine } from '../restic/restic-machine.js';
 import { receiverCapabilities, senderCapabilities } from './copier-capabilities.js';
-import { CopyVolumes, copyVolumeNames, type NodeAlias, requirePlainVolume, volumeMount } from './copy-volumes.js';
+import { CopyVolumes, type NodeAlias, requirePlainVolume, volumeMount } from './copy-volumes.js';
 import { Freezes } from './freeze/freezes.js';
 import type { PauseSurroundings } from './freeze/pause-records.js';
 import { HostDirectories } from './host-directories.js';
@@ -291,8 +291,7 @@ export class EngineVolumeMachine implements VolumeMachine {
 
   /** Runs `work` when nothing else works on the copy, not even a copier of an earlier daemon. */
   #alone<Result>(copyID: string, work: () => Promise<Result>): Promise<Result> {
-    const copy = this.#copies.get(copyID) ?? { queue: new SerialQueue(), calls: 0 };
-    this.#copies.set(copyID, copy);
+    const copy = this.#copies.getOrInsertComputed(copyID, () => ({ queue: new SerialQueue(), calls: 0 }));
     copy.calls += 1;
     return copy.queue
       .run(async () => {

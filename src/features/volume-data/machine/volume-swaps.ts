@@ -2,11 +2,10 @@ import { dirname, join } from 'node:path';
 import type { Clock } from '../../../model/async/clock.js';
 import { messageOf, ShoalError } from '../../../model/errors.js';
 import type { VolumeDescription } from '../../../model/types.js';
-import { copyVolumeName } from '../../../model/volume/copies.js';
+import { copyVolumeName, copyVolumeNames } from '../../../model/volume/copies.js';
 import type { ProgramContainers } from '../../../worker/helper-containers/program-containers.js';
 import {
   type CopyVolumes,
-  copyVolumeNames,
   type EngineVolume,
   type HostDirectory,
   mountSourceOf,

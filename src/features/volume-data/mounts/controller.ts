@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Controller, ControllerPlan, FeatureController } from '../../../manager/controllers/controller.js';
 import { isTaskRunning } from '../../../manager/reconcile/slots/task-state.js';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
-import { isUnderWay } from '../../../manager/volumes/changes.js';
+import { changesUnderWay } from '../../../manager/volumes/changes.js';
 import { hostDirectoriesOf, managedDirectoriesOf } from '../../../manager/volumes/host-directories.js';
 import { hasOtherMountAt, tracksData } from '../../../manager/volumes/implicit-mounts.js';
 import { mustNotStartEmpty } from '../../../manager/volumes/lost-data.js';
@@ -148,8 +148,6 @@ function oncePerObject(operations: readonly OperationInit[]): OperationInit[] {
       : ((VolumeWork ?? VolumeCopy ?? VolumeLocation ?? Task)?.ID ?? ID);
   return [...new Map(operations.map((operation) => [keyOf(operation), operation])).values()];
 }
-
-const changesUnderWay = (view: View) => [...view.list('VolumeChange')].filter(isUnderWay);
 
 function updateLocations({ view }: MountPlan): OperationInit[] {
   const changing = new Set(changesUnderWay(view).flatMap(({ Uses }) => Uses.map(replicaName)));

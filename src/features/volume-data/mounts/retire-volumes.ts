@@ -1,7 +1,7 @@
 import { isTakingOver } from '../../../manager/reconcile/placement/compose-takeover.js';
 import { isPaused, isUpdating } from '../../../manager/reconcile/policy.js';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
-import { isUnderWay, replicaOf } from '../../../manager/volumes/changes.js';
+import { changesUnderWay, replicaOf } from '../../../manager/volumes/changes.js';
 import { hasOtherMountAt, tracksData } from '../../../manager/volumes/implicit-mounts.js';
 import { backupsOfVolume, mustNotStartEmpty } from '../../../manager/volumes/lost-data.js';
 import { hasRun, writeLocation } from '../../../manager/volumes/replica-data.js';
@@ -38,7 +38,7 @@ const leftovers_max = 3;
 export function retireVolumes(planning: MountPlan): OperationInit[] {
   const { view } = planning;
   const index = new MountIndex(view);
-  const changing = new Set([...view.list('VolumeChange')].filter(isUnderWay).flatMap(volumeNamesOf));
+  const changing = new Set(changesUnderWay(view).flatMap(volumeNamesOf));
   const held = [...view.list('VolumeCopy')].filter(({ Retired }) => Retired?.IsHeld);
   const ended = held.flatMap((copy) => endHold(index, copy, changing));
   if (ended.length > 0) return ended;

@@ -1,4 +1,4 @@
-import { isUnderWay, replacesData, replicaOf } from '../../../manager/volumes/changes.js';
+import { changesUnderWay, replacesData, replicaOf } from '../../../manager/volumes/changes.js';
 import { nodeOfData, rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
 import { currentData, volumeLocationID, volumeOfData } from '../../../manager/volumes/replica-data.js';
 import { namedMountsOf } from '../../../manager/volumes/task-volumes.js';
@@ -9,7 +9,7 @@ import { isGlobal } from '../../../model/service/service-mode.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { ProtectedVolumes, Service, Volume } from '../../../model/types.js';
 import { isDirectoryName } from '../../../model/volume/aliases.js';
-import { copyVolumeName, volumeNamesOf } from '../../../model/volume/copies.js';
+import { copyVolumeName, copyVolumeNames, volumeNamesOf } from '../../../model/volume/copies.js';
 import { historyOf } from '../../../model/volume/generations.js';
 import { differsFromRequest } from '../../../model/volume/requests.js';
 import { nameOfVolume } from '../../../model/volume/storage.js';
@@ -24,18 +24,18 @@ export function protectedVolumes(view: View): ReadonlyMap<string, ProtectedVolum
     for (const name of names)
       on(nodeID).Names.push(name, view.volumeOn(nodeID, name)?.Description?.Alias?.Volume || name);
   };
-  const partsOf = (copyID: string, names: string[]) => [undefined, ...names].map((one) => copyVolumeName(copyID, one));
   for (const copy of view.list('VolumeCopy')) {
     // The loss of one of these only fails the work that fills it.
     if (copy.IsDiscarded || copy.Purpose === 'incoming' || copy.Purpose === 'staged') continue;
     const names = volumeNamesOf(copy);
-    protect(copy.NodeID, [...partsOf(copy.ID, names), ...(copy.IsInPlace ? names : [])]);
+    protect(copy.NodeID, [...copyVolumeNames(copy.ID, names), ...(copy.IsInPlace ? names : [])]);
     // Its machine may have joined again before its former node counts as down.
-    for (const { NodeID } of view.volumesNamed(copyVolumeName(copy.ID))) protect(NodeID, partsOf(copy.ID, names));
+    for (const { NodeID } of view.volumesNamed(copyVolumeName(copy.ID)))
+      protect(NodeID, copyVolumeNames(copy.ID, names));
   }
-  for (const change of [...view.list('VolumeChange')].filter(isUnderWay)) {
+  for (const change of changesUnderWay(view)) {
     const names = volumeNamesOf(change);
-    if (replacesData(change)) protect(change.ToNodeID, partsOf(formerCopyID(change), names));
+    if (replacesData(change)) protect(change.ToNodeID, copyVolumeNames(formerCopyID(change), names));
     protect(change.FromNodeID, names);
     // Early, so that the target starts no container for it while the tasks are stopped.
     if (change.Phase !== 'waiting') protect(change.ToNodeID, names);

@@ -1,7 +1,7 @@
 import type { Controller, FeatureController } from '../../../manager/controllers/controller.js';
 import { nodeRemoval } from '../../../manager/membership/removal.js';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
-import { isUnderWay } from '../../../manager/volumes/changes.js';
+import { changesUnderWay } from '../../../manager/volumes/changes.js';
 import { parseConstraints, satisfies } from '../../../model/node/constraints.js';
 import type { Random } from '../../../model/random.js';
 import { recoveryLabels } from '../../../model/recovery.js';
@@ -39,7 +39,7 @@ export function nextStep(view: View, recovery: Recovery, now: number, random: Ra
     if (node)
       return [labelReplacement(view, lost, node), update({ Nodes: Nodes.with(at, { ...lost, IsReplaced: true }) })];
   }
-  const running = [...view.list('VolumeChange')].filter(isUnderWay);
+  const running = changesUnderWay(view);
   for (const [at, data] of Data.entries()) {
     const { next } = restoreProgress(view, recovery, data, now, random);
     if (next && running.filter(({ ToNodeID }) => ToNodeID === next.ToNodeID).length < restores_max)

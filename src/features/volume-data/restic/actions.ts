@@ -1,17 +1,17 @@
+import { buffer } from 'node:stream/consumers';
 import { maskKnown, plainText, secretsWithin } from '../../../model/access/mask-output.js';
 import { codeOf, messageOf, ShoalError } from '../../../model/errors.js';
 import type { BackupRepository, BackupSnapshot } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import { expiredReplacedData } from '../backups/replaced-data.js';
 import { expiredSnapshots } from '../backups/retention.js';
-import { imageSnapshotName, isClusterState } from '../backups/state-snapshots.js';
+import { imageSnapshotName, isClusterState, passphraseOf, stateName } from '../backups/state-snapshots.js';
 import { isAlternative, isGood, sharesHistory } from '../backups/suspect-snapshots.js';
-import type { InPlaceRequest, KeyChange, RepositoryUse } from '../machine/backup-machine.js';
+import type { InPlaceRequest, KeyChange, RepositoryUse, SaveRequest } from '../machine/backup-machine.js';
 import { stagedVolumes } from '../machine/volume-paths.js';
 import { SpoiledFreeze, takeConsistentState } from '../work/consistent-state.js';
 import type { WorkContext } from '../work/work-context.js';
 import { saveImages, unneededImages } from './save-images.js';
-import { saveState } from './save-state.js';
 
 /** A list is one entry in Raft's log. */
 export const listedSnapshots_max = 300;
@@ -226,4 +226,18 @@ function given<Value>(value: Value | null | undefined, what: string): Value {
   if (value === null || value === undefined)
     throw new ShoalError('failed-precondition', `the node was not told ${what}`);
   return value;
+}
+
+/** Saves the cluster's state, and reads it back. It is never suspect: it shrinks when services are removed. */
+async function saveState(
+  { machine, host }: WorkContext,
+  use: RepositoryUse,
+  request: SaveRequest,
+): Promise<BackupSnapshot> {
+  const file = await host?.backUpState?.(passphraseOf(use.access.Passphrase));
+  if (file === undefined) throw new ShoalError('failed-precondition', 'its node is not a manager');
+  const data = await buffer(file);
+  const snapshot = await machine.backups.save(use, { ...request, source: { data }, baseline: undefined });
+  if (data.equals(await machine.backups.readDump(use, snapshot.ID, stateName))) return snapshot;
+  throw new ShoalError('unavailable', 'the repository returned data that differs from what was saved');
 }

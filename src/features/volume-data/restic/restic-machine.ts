@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { basename, dirname } from 'node:path';
 import { codeOf, messageOf, ShoalError } from '../../../model/errors.js';
 import type { Runtime } from '../../../model/runtime.js';
@@ -9,7 +9,7 @@ import type {
   VerifyCommand,
   VolumeDescription,
 } from '../../../model/types.js';
-import { copyVolumeName } from '../../../model/volume/copies.js';
+import { copyVolumeName, copyVolumeNames } from '../../../model/volume/copies.js';
 import type { EngineAccess } from '../../../worker/engine/engine-requests.js';
 import type { ProgramContainers } from '../../../worker/helper-containers/program-containers.js';
 import { ToolImages } from '../../../worker/helper-containers/tool-images.js';
@@ -27,7 +27,8 @@ import type {
   SaveRequest,
   SnapshotRestore,
 } from '../machine/backup-machine.js';
-import { type CopyVolumes, copyVolumeNames, volumeMount } from '../machine/copy-volumes.js';
+import { receiverCapabilities } from '../machine/copier-capabilities.js';
+import { type CopyVolumes, volumeMount } from '../machine/copy-volumes.js';
 import { stagedVolumes } from '../machine/volume-paths.js';
 import { readCommandOutput } from './command-output.js';
 import { kindOf, readCredentials } from './credentials.js';
@@ -64,12 +65,9 @@ const restic = {
   otherImage: 'that has restic and ssh with the cluster label shoal.volume.backup.image',
 } as const;
 
-/** To make files of all kinds, owners and modes, and to give programs their capabilities. */
-const restoreCapabilities = ['DAC_OVERRIDE', 'FOWNER', 'CHOWN', 'FSETID', 'MKNOD', 'SETFCAP'];
-
 /** Named like an anonymous volume, so that nodes do not report it as somebody's data. */
 const cacheMount = {
-  ...volumeMount(createHash('sha256').update('shoal restic cache').digest('hex'), places.caches),
+  ...volumeMount(hash('sha256', 'shoal restic cache'), places.caches),
   VolumeOptions: { NoCopy: true, Labels: { [volumeDataLabels.cache.name]: 'restic' } },
 };
 
@@ -148,7 +146,7 @@ export class ResticMachine implements BackupMachine {
         ),
       ];
       const task = { is: 'restore', snapshotID, sources, ...options } as const;
-      await this.#run(use, { task, subject: copyID, mounts, capabilities: restoreCapabilities });
+      await this.#run(use, { task, subject: copyID, mounts, capabilities: receiverCapabilities });
     });
   }
 
@@ -163,7 +161,7 @@ export class ResticMachine implements BackupMachine {
       ...request,
       live: this.#selections(volumes.map(({ Name }) => Name)),
     } as const;
-    await this.#run(use, { task, subject: request.restoreID, capabilities: restoreCapabilities });
+    await this.#run(use, { task, subject: request.restoreID, capabilities: receiverCapabilities });
   }
 
   async listFiles(use: RepositoryUse, request: FileListing): Promise<SnapshotFile[]> {
@@ -238,8 +236,7 @@ export class ResticMachine implements BackupMachine {
   async #start(use: RepositoryUse, { task, subject, mounts = [], capabilities = [] }: JobContainer, folder?: string) {
     const { containers, nodeID } = this.parts;
     const image = await this.#provideImage(use);
-    const digest = createHash('sha256').update(JSON.stringify([nodeID, use.location, subject]));
-    const name = `restic-${digest.digest('hex').slice(0, 16)}`;
+    const name = `restic-${hash('sha256', JSON.stringify([nodeID, use.location, subject])).slice(0, 16)}`;
     const isLocal = folder !== undefined;
     const live = 'live' in task ? task.live : {};
     const ReadOnly = task.is !== 'restore-in-place' || task.step === 'check';

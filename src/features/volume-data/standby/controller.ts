@@ -1,5 +1,5 @@
 import type { Controller, ControllerPlan, FeatureController } from '../../../manager/controllers/controller.js';
-import { isUnderWay } from '../../../manager/volumes/changes.js';
+import { changesUnderWay } from '../../../manager/volumes/changes.js';
 import { standbysIn } from '../../../manager/volumes/standby.js';
 import type { Random } from '../../../model/random.js';
 import type { VolumeWork } from '../../../model/types.js';
@@ -56,7 +56,7 @@ class StandbyController implements Controller {
       random,
       keeps,
       standbys: standbysIn(view),
-      changes: [...view.list('VolumeChange')].filter(isUnderWay),
+      changes: changesUnderWay(view),
       hasPassed: (wait_ms, time) => Date.parse(time) > now + wait_ms || isOver(Date.parse(time) + wait_ms - now),
       hasLasted(wait_ms, condition) {
         since.set(condition, known.get(condition) ?? monotonic_ms);

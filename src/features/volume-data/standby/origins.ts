@@ -2,7 +2,7 @@ import { waitsOnLoss } from '../../../manager/volumes/lost-data.js';
 import { isCopyReported, lastStateOf, outdateStandby } from '../../../manager/volumes/standby.js';
 import { nodeNameByID } from '../../../model/node/node-names.js';
 import type { OperationInit, VolumeCopy } from '../../../model/types.js';
-import { copyVolumeName, volumeNamesOf } from '../../../model/volume/copies.js';
+import { copyVolumeNames, volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
 import type { MovingGroup } from '../changes/group.js';
 import { discardUnneededCopy, isOnReadyNode, mayBeTheLast } from '../changes/old-copies.js';
@@ -49,8 +49,8 @@ const mayHaveLastData = (view: View, copy: VolumeCopy): boolean =>
 /** For a standby that nothing feeds: while a copier mounts its volumes, nobody can remove them. A disk that was missing may come back. */
 export function followOwnVolumes(view: View, copy: VolumeCopy): OperationInit | undefined {
   if (!isOnReadyNode(view, copy) || lastStateOf(copy) === '') return undefined;
-  const isThere = [undefined, ...volumeNamesOf(copy)].every(
-    (name) => view.volumeOn(copy.NodeID, copyVolumeName(copy.ID, name))?.IsMissing === false,
+  const isThere = copyVolumeNames(copy.ID, volumeNamesOf(copy)).every(
+    (name) => view.volumeOn(copy.NodeID, name)?.IsMissing === false,
   );
   if (isThere === isComplete(copy)) return undefined;
   if (isThere) return updateCopy(copy, { StateAt: copy.MissingStateAt, MissingStateAt: '', Error: '' });

@@ -32,9 +32,7 @@ export class SourceGroups {
   }
 
   on(view: View, nodeID: string): readonly MovingGroup[] {
-    const groups = this.#groups.get(nodeID) ?? deriveGroups(view, nodeID);
-    this.#groups.set(nodeID, groups);
-    return groups;
+    return this.#groups.getOrInsertComputed(nodeID, () => deriveGroups(view, nodeID));
   }
 
   /** Forgets what the change may have made untrue. Returns whether it has to do with copies. */

@@ -9,17 +9,23 @@ import { resolveVolume } from '../../../../api/volumes/volumes.js';
 import { retryOnConflict, updateIfUnchanged } from '../../../../manager/replicated-store/optimistic-updates.js';
 import { toJSON } from '../../../../model/encoding/message-json.js';
 import { ShoalError } from '../../../../model/errors.js';
+import { newID } from '../../../../model/ids.js';
+import { isRehearsal } from '../../../../model/recovery.js';
 import type { VolumeBackup } from '../../../../model/types.js';
 import { copyLabel } from '../../../../model/volume/copies.js';
 import { nameOfVolume } from '../../../../model/volume/storage.js';
 import { type View, wholeView } from '../../../../store/view.js';
+import { resolveTarget } from '../../api/resolve-nodes.js';
 import { volumeNameFor } from '../../mounts/resolve-names.js';
+import { leftOutOfClusterBackups } from '../cluster-coverage.js';
 import { clusterBackupSettings } from '../cluster-labels.js';
+import { wantedRecords, withRun } from '../controller.js';
 import { backupLabels } from '../labels.js';
-import { requestBackup } from '../request.js';
+import { requestBackup, writeRecord } from '../request.js';
+import { isClusterState } from '../state-snapshots.js';
 import { dumpVolume, Subjects } from '../subjects.js';
 import { describeBackup, describeBackups } from './describe-backup.js';
-import { currentVolume, fieldLike, givenRepository, nodeOf, requireOwnVolumes } from './requests.js';
+import { currentVolume, fieldLike, givenRepository, requireOwnVolumes } from './requests.js';
 
 /** Answers 201 with a new run, and 200 if the same is under way: so a request whose answer was lost can be sent again. */
 export async function startBackup(api: Api, context: RequestContext): Promise<void> {
@@ -32,7 +38,7 @@ export async function startBackup(api: Api, context: RequestContext): Promise<vo
   await retryOnConflict(async () => {
     const view = await manager.read();
     const all = wholeView(view);
-    const [reference, node] = [volumeNameFor(view, context.params.id!), nodeOf(view, context.query.get('node'))];
+    const [reference, node] = [volumeNameFor(view, context.params.id!), resolveTarget(view, context.query.get('node'))];
     const volume =
       currentVolume(view, reference, node, '--node') ??
       dumpVolume(view, reference, node?.ID) ??
@@ -101,4 +107,26 @@ function recordByID(view: View, id: string): VolumeBackup {
   const record = view.get('VolumeBackup', id);
   if (record === undefined) throw new ShoalError('not-found', `backup ${id} not found`);
   return record;
+}
+
+/** Starts a backup of the cluster's state and of all services that have backups. Runs under way are left to end. */
+export async function backUpAll(api: Api, context: RequestContext): Promise<void> {
+  const manager = requireManager(api);
+  await retryOnConflict(async () => {
+    const [view, now] = [await manager.read(), api.clock.now()];
+    if (isRehearsal(view.cluster())) throw new ShoalError('failed-precondition', 'a rehearsal makes no backups');
+    const records = wantedRecords(view, now).flatMap(({ record, service }) => {
+      if (service === undefined) return [];
+      return record.Run ? record : withRun(view, record, service, { ID: newID(api.random) }, now);
+    });
+    if (!records.some(isClusterState))
+      throw new ShoalError(
+        'invalid-argument',
+        'the cluster has no backup repository: give FILE, or see --backup in "shoal swarm update --help"',
+      );
+    await propose(api, manager, records.flatMap(writeRecord));
+    const Backups = records.map((record) => describeBackup(view, record, now));
+    const Warnings = [...new Set([...leftOutOfClusterBackups(view), ...Backups.flatMap((one) => one.Warnings)])];
+    sendJSON(context, 200, toJSON('VolumeBackupList', { Backups, Warnings }));
+  });
 }

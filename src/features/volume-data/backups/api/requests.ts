@@ -5,7 +5,7 @@ import type { JSONBody } from '../../../../api/http/request-body.js';
 import { resolveReference } from '../../../../api/objects/resolve-reference.js';
 import { mountedNamesOf } from '../../../../api/volumes/mounted-names.js';
 import { stackOfVolume } from '../../../../api/volumes/volume-stacks.js';
-import { isUnderWay } from '../../../../manager/volumes/changes.js';
+import { changesUnderWay } from '../../../../manager/volumes/changes.js';
 import { nodeOrRemoved } from '../../../../manager/volumes/removed-nodes.js';
 import { matchesStack } from '../../../../model/access/roles.js';
 import { ShoalError } from '../../../../model/errors.js';
@@ -15,7 +15,6 @@ import { stackOf } from '../../../../model/service/stack-label.js';
 import type { BackupRepository, Node, Volume } from '../../../../model/types.js';
 import { volumeNamesOf } from '../../../../model/volume/copies.js';
 import { type View, wholeView } from '../../../../store/view.js';
-import { resolveTarget } from '../../api/resolve-nodes.js';
 import { hasImplicitName } from '../../mounts/resolve-names.js';
 import { clusterBackupSettings, clusterSecretNames } from '../cluster-labels.js';
 import { backupLabels, isFolder } from '../labels.js';
@@ -31,8 +30,6 @@ export interface OpenedRepository {
   repository: BackupRepository;
   stack: string;
 }
-
-export const nodeOf = resolveTarget;
 
 /** A field that is written as a label is; undefined if it is empty. */
 export function fieldLike<T>(row: LabelRow<T>, body: JSONBody, name: string): T | undefined {
@@ -111,8 +108,8 @@ export function currentVolume(view: View, name: string, node: Node | undefined, 
 
 /** Without those that were given up, and those that a change under way has created. */
 export function currentVolumes(view: View, name: string): Volume[] {
-  const targets = [...view.list('VolumeChange')]
-    .filter((one) => isUnderWay(one) && one.FromNodeID !== one.ToNodeID && volumeNamesOf(one).includes(name))
+  const targets = changesUnderWay(view)
+    .filter((one) => one.FromNodeID !== one.ToNodeID && volumeNamesOf(one).includes(name))
     .map(({ ToNodeID }) => ToNodeID);
   return [...view.volumesNamed(name)].filter(({ NodeID, IsGivenUp }) => !IsGivenUp && !targets.includes(NodeID));
 }

@@ -15,7 +15,7 @@ import { toJSON } from '../../../../model/encoding/message-json.js';
 import { ShoalError } from '../../../../model/errors.js';
 import { stackLabel, stackOf } from '../../../../model/service/stack-label.js';
 import { joinedNames } from '../../../../model/text.js';
-import type { RestoreOrder, Volume, VolumeChange } from '../../../../model/types.js';
+import type { RestoreOrder, Service, Volume, VolumeChange } from '../../../../model/types.js';
 import { quotedValue } from '../../../../model/validate/check.js';
 import { volumeNameProblem } from '../../../../model/validate/mounts.js';
 import { isDirectoryName } from '../../../../model/volume/aliases.js';
@@ -25,10 +25,11 @@ import { nameOfVolume } from '../../../../model/volume/storage.js';
 import { type View, wholeView } from '../../../../store/view.js';
 import { describeMove } from '../../api/describe-move.js';
 import { planReplacementWithinStacks } from '../../api/move-rights.js';
-import { resolveSource } from '../../api/resolve-nodes.js';
+import { resolveSource, resolveTarget } from '../../api/resolve-nodes.js';
 import { planRestore } from '../../changes/plan-replacement.js';
 import { creationOfChange } from '../../changes/steps.js';
-import { volumeNameFor } from '../../mounts/resolve-names.js';
+import { mountTargetsOf } from '../../mounts/mount-targets.js';
+import { hasImplicitName, volumeNameFor } from '../../mounts/resolve-names.js';
 import { contentWarnings } from '../content-warnings.js';
 import { historiesOf, historiesOfSnapshot } from '../history.js';
 import { isFolder, shortSnapshotID } from '../labels.js';
@@ -41,14 +42,18 @@ import {
   currentVolume,
   currentVolumes,
   givenRepository,
+  isOwnVolume,
   isSharedRepository,
   labelledRepository,
-  nodeOf,
   requireOwnVolumes,
 } from './requests.js';
-import { restorableVolumes } from './restorable-volumes.js';
-import type { FoundRestore } from './restore-mode.js';
-import { currentExclusions, requestedPath, requireSoundRepository, restoreMode } from './restore-mode.js';
+import {
+  currentExclusions,
+  type FoundRestore,
+  requestedPath,
+  requireSoundRepository,
+  restoreMode,
+} from './restore-mode.js';
 import { orderListing, readerOf, readSnapshots } from './snapshots.js';
 
 /** Waits for a node to list the repository, also in a dry run. Data is replaced only with `Replace`. */
@@ -110,7 +115,7 @@ export async function findRestore(
       'invalid-argument',
       `${quotedValue(id)} is not a snapshot ID; "shoal volume backups ${name}" lists them`,
     );
-  const [from, to] = [resolveSource(view, context.query.get('node'), name), nodeOf(view, body.string('Node'))];
+  const [from, to] = [resolveSource(view, context.query.get('node'), name), resolveTarget(view, body.string('Node'))];
   const sources = currentVolumes(view, name).filter(({ NodeID }) => from === undefined || NodeID === from.ID);
   const source = as === '' ? currentVolume(view, name, from, '--from') : sources.length === 1 ? sources[0] : undefined;
   const opened = givenRepository(context.caller, view, body) ?? labelledRepository(context.caller, view, name, source);
@@ -240,4 +245,24 @@ function requireFreeName(caller: Caller, view: View, stack: string, name: string
   if (owners.every(isOwn) && isDirectoryName(name)) return; // the plan checks its path
   const reason = owners.every(isOwn) ? whyNotOwnName(caller, all, stack, name) : 'others use its name';
   if (reason !== undefined) throw limitedError(caller, `the volume ${name} would be outside these stacks: ${reason}`);
+}
+
+/**
+ * The names in a snapshot of the caller's stack whose data is the caller's. The cluster's backups also save what an admin has only lent to a stack,
+ * perhaps in part, and may have taken back since. `view`: the caller's.
+ */
+function restorableVolumes(caller: Caller, view: View, stack: string, names: readonly string[]): string[] {
+  const [all, services] = [wholeView(view), [...view.list('Service')]];
+  return names.filter((name) => {
+    if (isDirectoryName(name)) return services.some((service) => mountsAllOf(all, service, name));
+    const volumes = [...all.volumesNamed(name)];
+    if (volumes.length > 0) return volumes.every((volume) => isOwnVolume(caller, volume));
+    return hasPrefixOf(stack, name) || services.some(({ Spec }) => hasImplicitName(all, Spec!, name));
+  });
+}
+
+function mountsAllOf(view: View, service: Service, name: string): boolean {
+  const targets = mountTargetsOf(view, service, name);
+  const mounts = service.Spec?.TaskTemplate?.ContainerSpec?.Mounts ?? [];
+  return mounts.some(({ Target, VolumeOptions }) => targets.includes(Target) && !VolumeOptions?.Subpath);
 }

@@ -17,6 +17,7 @@ import type {
   VolumeWorkStatus,
 } from '../../../../model/types.js';
 import type { View } from '../../../../store/view.js';
+import { resolveTarget } from '../../api/resolve-nodes.js';
 import { nodeObstacle } from '../../changes/obstacles.js';
 import { projectHostPaths } from '../../mounts/project-directories.js';
 import { volumeNameFor } from '../../mounts/resolve-names.js';
@@ -29,7 +30,6 @@ import {
   givenRepository,
   isSharedRepository,
   labelledRepository,
-  nodeOf,
   type OpenedRepository,
 } from './requests.js';
 
@@ -41,7 +41,7 @@ export async function listSnapshots(api: Api, context: RequestContext): Promise<
   const view = await requireManager(api).read();
   const [name, wanted] = [
     volumeNameFor(view, body.string('Volume'), body.string('Repository')),
-    nodeOf(view, body.string('Node')),
+    resolveTarget(view, body.string('Node')),
   ];
   const volumes = currentVolumes(view, name);
   const volume = volumes.find(({ NodeID }) => NodeID === wanted?.ID) ?? volumes[0];

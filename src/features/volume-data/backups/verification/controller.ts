@@ -82,7 +82,7 @@ function advance(planning: Planning, check: BackupCheck): BackupCheck {
   const { Run: run } = check;
   if (run === null) {
     // A node that is down says nothing about its backups, and is a problem of its own.
-    if ((needsItsNode(check) && !isUp(view, check.NodeID)) || !isDue(Date.parse(check.NextAt))) return check;
+    if ((needsItsNode(check) && whyNodeUnfit(view, check.NodeID)) || !isDue(Date.parse(check.NextAt))) return check;
     const Run = complete('BackupCheckRun', { ID: newID(random), RequestedAt: Time });
     return { ...check, Run, NextAt: nextAfter(check, now) };
   }
@@ -165,5 +165,3 @@ function endRun(check: BackupCheck, run: BackupCheckRun, EndedAt: string): Backu
 
 /** A test restore stays on the node of the data, which may not be allowed elsewhere. Managers have the repository's password anyway. */
 const needsItsNode = ({ BackupID, Repository }: BackupCheck) => BackupID !== '' || isFolder(Repository!.Location);
-
-const isUp = (view: View, nodeID: string) => view.get('Node', nodeID)?.Status?.State === 'ready';

@@ -36,10 +36,8 @@ export class ContainerPause {
     });
     this.#input = child.stdin;
     child.stdin?.on('error', () => {}); // it has ended
-    let settle = () => {};
-    this.settled = new Promise((resolve) => {
-      settle = resolve;
-    });
+    const { promise, resolve: settle } = Promise.withResolvers<void>();
+    this.settled = promise;
     const hear = (line: string) => {
       const report: PauseReport = JSON.parse(line);
       if (report.is === 'failed') this.trouble ??= `the engine did not pause a container: ${report.why}`;

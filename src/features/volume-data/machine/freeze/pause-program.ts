@@ -26,10 +26,7 @@ const attempts_max = 1_200;
 const { socketPath, prefix, containers, limit_ms }: PauseOrder = JSON.parse(process.argv[2]!);
 const records = new PauseRecords(prefix);
 const report = (news: PauseReport) => process.stdout.write(`${JSON.stringify(news)}\n`);
-let end = () => {};
-const ended = new Promise<void>((resolve) => {
-  end = resolve;
-});
+const { promise: ended, resolve: end } = Promise.withResolvers<void>();
 
 function limit(time_ms: number): void {
   setTimeout(

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { lstatSync, readdirSync, rmSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import { diskSpaceOf } from '../../../../model/node/disks.js';
@@ -12,7 +12,7 @@ const unused_ms_max = 45 * 24 * 3_600_000;
 /** One for each location: restic tells repositories apart by an ID, which the owner of another repository could copy. */
 export function cacheDirectoryOf({ task, repository }: Job): string {
   if (!usesPersistentCache(task) || repository.isDamaged) return join(places.scratch, 'cache');
-  return join(places.caches, createHash('sha256').update(repository.name).digest('hex'));
+  return join(places.caches, hash('sha256', repository.name));
 }
 
 /** Removes unused caches, and files beyond the limit or within the disk reserve: indexes last, the oldest first. A running restic downloads them again. */

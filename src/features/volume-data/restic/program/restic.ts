@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { maskOutput } from '../../../../model/access/mask-output.js';
 import { ShoalError } from '../../../../model/errors.js';
+import { tryParseJSON } from '../../../../model/text.js';
 import { type JobReport, places, type RepositoryAccess } from '../job.js';
 import { secretFile } from './secret-file.js';
 import { SSHClient } from './ssh-client.js';
@@ -105,15 +106,15 @@ export class Restic {
     };
     for (const one of signals) one.addEventListener('abort', interrupt);
     if (isBrief) timers.push(setTimeout(giveUp, opening.ms_max));
-    createInterface({ input: child.stdout }).on('line', (line) => {
-      const message = parsed(line);
+    const hear = (line: string) => {
+      const message = /^[[{]/.test(line) ? tryParseJSON(line) : undefined;
       if (message !== undefined) onMessage?.(message);
       else onLine?.(line);
-    });
+      return message;
+    };
+    createInterface({ input: child.stdout }).on('line', hear);
     createInterface({ input: child.stderr }).on('line', (line) => {
-      const message = parsed(line);
-      if (message !== undefined) onMessage?.(message);
-      else onLine?.(line);
+      const message = hear(line);
       if (line.trim() !== '') complaints = [...complaints.slice(-3), this.describe(message ?? line)];
       if (isBrief && line.includes('retrying after') && ++retries >= opening.retries_max) giveUp();
     });
@@ -197,12 +198,4 @@ export interface ResticMessage {
   bytes_restored?: number;
   snapshot_id?: string;
   total_bytes_processed?: number;
-}
-
-function parsed(line: string): unknown {
-  try {
-    return /^[[{]/.test(line) ? JSON.parse(line) : undefined;
-  } catch {
-    return undefined;
-  }
 }
