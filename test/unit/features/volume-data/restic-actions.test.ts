@@ -140,11 +140,11 @@ describe('work with backups on a node', () => {
       ...snapshots[4]!,
       Suspicion: findSuspicion(snapshots[4]!, baseline!),
     });
-    const { Warning } = await statusAfter(
+    const { Snapshots, Expired } = await statusAfter(
       { ...dump, Backup: { ...dump.Backup, Suspicion: 'mixed' } },
       { prepare, save },
     );
-    assert.equal(Warning, 'older backups were not removed: mixed');
+    assert.deepEqual([Snapshots[0]!.Suspicion, Expired], ['mixed', []]);
   });
 
   it("tells a cluster's recovery from other restores in place", async () => {
