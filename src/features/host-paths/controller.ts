@@ -1,4 +1,4 @@
-import type { Controller, FeatureController } from '../../manager/controllers/controller.js';
+import { type Controller, type FeatureController, transactionsOf } from '../../manager/controllers/controller.js';
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
 import type { OperationInit } from '../../model/types.js';
 import { mountedPaths } from './stored-paths.js';
@@ -15,8 +15,7 @@ const controller: Controller = {
         return [{ Action: 'remove', Kind: 'NodePaths', ID: stored.ID, ExpectedVersion: stored.Version?.Index }];
       return Paths.length < stored.Paths.length ? [updateIfUnchanged('NodePaths', { ...stored, Paths })] : [];
     });
-    const Time = new Date(now).toISOString();
-    return { transactions: Operations.length === 0 ? [] : [{ Origin: 'reconcile', Time, Operations }] };
+    return { transactions: transactionsOf('reconcile', now, Operations) };
   },
 };
 

@@ -99,8 +99,7 @@ declare module '../../model/status/problem-codes.js' {
      */
     'volume-backup-missing': 'problem';
     /**
-     * A service lost its backup settings in the last 7 days. Its backup age metric remains for that long. Reported only with `--volume-on-loss wait`, the
-     * default in new clusters.
+     * A service lost its backup settings in the last 7 days. Its backup age metric remains for that long.
      * @fix Set the backup labels again. If the change was intended, set `shoal.volume.backup=off`.
      */
     'volume-backups-ended': 'problem';

@@ -1,4 +1,4 @@
-import type { Controller, FeatureController } from '../../../manager/controllers/controller.js';
+import { type Controller, type FeatureController, transactionsOf } from '../../../manager/controllers/controller.js';
 import { nodeRemoval } from '../../../manager/membership/removal.js';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { changesUnderWay } from '../../../manager/volumes/changes.js';
@@ -26,7 +26,7 @@ export const recoveryController: Controller = {
     const recovery = view.get('Recovery', recoveryID);
     const Operations = recovery?.IsFinished === false ? nextStep(view, recovery, now, random) : [];
     if (Operations.length === 0) return { transactions: [] };
-    return { transactions: [{ Origin: 'reconcile', Time: new Date(now).toISOString(), Operations }], wakeAt: now };
+    return { transactions: transactionsOf('reconcile', now, Operations), wakeAt: now };
   },
 };
 
