@@ -3838,6 +3838,11 @@ paths:
                     type: integer
                   Nodes:
                     type: integer
+                  Warnings:
+                    type: array
+                    items:
+                      type: string
+                      description: What a restore changes, if an earlier release made the backup
                 required:
                   - Version
                   - ClusterID

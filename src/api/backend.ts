@@ -95,7 +95,6 @@ export interface InitRequest {
   defaultAddressPool: readonly string[];
   subnetSize: number;
   forceNewCluster: boolean;
-  /** Undefined: the newest. */
   availability: NodeAvailability;
   spec: import('../model/types.js').SwarmSpec;
 }

@@ -52,7 +52,7 @@ export class MigratingStore implements ReplicatedStore {
     if (!mayNeedMigration(view)) return;
     const migration = planMigration(view, timestamp(clock), previousLevel);
     if (migration.operations.length > 0) {
-      await this.#store.propose(migration.transaction());
+      for (const transaction of migration.transactions()) await this.#store.propose(transaction);
       log.info('state migrated', { changes: migration.operations.length });
       for (const note of migration.notes) log.warn('the upgrade has changed the cluster', { note });
     }

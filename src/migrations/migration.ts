@@ -12,6 +12,9 @@ import type { View } from '../store/view.js';
  */
 export type MigrationStep = (migration: Migration) => void;
 
+/** Half of what Raft accepts. */
+const entry_bytes_max = 8 * 1024 * 1024;
+
 /** The changes of all steps, which become one Raft entry. */
 export class Migration {
   readonly operations: OperationInit[] = [];
@@ -55,6 +58,22 @@ export class Migration {
 
   updateService(service: Service): void {
     this.apply([{ Action: 'update', Service: service }]);
+  }
+
+  /** One entry, unless the changes are too large for that. The cluster comes last then, so that an interrupted migration begins again. */
+  transactions(): TransactionInit[] {
+    const whole = this.transaction();
+    if (encodeTransaction(whole).length <= entry_bytes_max) return [whole];
+    const { Origin, Time, Operations = [] } = whole;
+    const isOfCluster = ({ Cluster, Kind }: OperationInit) => Boolean(Cluster) || Kind === 'Cluster';
+    const byObject = Map.groupBy(
+      Operations.filter((one) => !isOfCluster(one)),
+      (one) => carriedObject(one as Operation)?.id ?? one.ID,
+    );
+    return [
+      ...Array.from(byObject.values(), (ofObject) => ({ Origin, Time, Operations: ofObject })),
+      { ...whole, Operations: Operations.filter(isOfCluster) },
+    ];
   }
 
   /** The store rejects it if an object that it writes has changed since `stored`. The notes become an event. */

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { run } from '../../src/lab/run.js';
 import { shoalVersion } from '../../src/model/version.js';
+import { eventually } from '../helpers/eventually.js';
 import { commandIn } from '../helpers/suggested-commands.js';
 import { releases, useRelease } from '../helpers/upgrades/releases.js';
 import type { Machine } from './machines/machine.js';
@@ -51,6 +52,18 @@ describe("the Debian package over that of 0.5.0, with a rule for a container's p
       assert.match(await machine.run('shoal', '--version'), /0\.5\.0/);
     }
     assert.deepEqual(await cluster.versions(), ['0.5.0', '0.5.0']);
+  });
+
+  it('is refused while the daemon is stopped, which could not be checked', async () => {
+    await worker.shell('systemctl stop shoal.socket shoal.service');
+    const { code, stderr } = await install(worker);
+    assert.notEqual(code, 0, stderr);
+    assert.equal(await dpkgStatus(worker), 'install ok installed 0.5.0');
+    await worker.shell(/systemctl start shoal/.exec(stderr)![0]);
+    await eventually(
+      async () => (await manager.shell('shoal node ls --format {{.Status}}')).trim() === 'Ready\nReady',
+      'both nodes are ready',
+    );
   });
 
   it('is installed once the advice is followed, and reaches the worker with its preinst', async () => {

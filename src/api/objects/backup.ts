@@ -36,7 +36,7 @@ async function check(_api: Api, context: RequestContext): Promise<void> {
     Secrets: store.count('Secret'),
     Configs: store.count('Config'),
     Nodes: store.count('Node'),
-    Warnings: notes,
+    ...(notes.length > 0 && { Warnings: notes }),
   });
 }
 

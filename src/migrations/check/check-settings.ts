@@ -62,7 +62,7 @@ export async function checkSettings(context: CheckContext, cluster: CheckedClust
   obstacles.push(...(await dependentServices(context, plan)));
   const changed = [
     ...plan.Changes.map(({ Name }) => Name),
-    ...['task-ports', 'firewall-match', 'tunnel-sources', 'outbound-proxy'].filter(isKept),
+    ...['task-ports', 'firewall-match', 'tunnel-sources', 'outbound-proxy', 'http-proxy-subnet'].filter(isKept),
     // --volume-on-loss has also turned these off.
     ...plan.Overridden.flatMap(({ Name, Flag }) => (Name === Flag ? [] : Name)),
   ];
@@ -83,12 +83,19 @@ function chosenValues({ Overridden }: FormerPlan): string[] {
   );
 }
 
-async function dependentServices({ client }: CheckContext, { Kept }: FormerPlan): Promise<string[]> {
+async function dependentServices({ client }: CheckContext, { Kept, Changes }: FormerPlan): Promise<string[]> {
   const obstacles: string[] = [];
   const lists = Kept.find(({ Name }) => Name === 'http-allow-lists');
   if (lists) {
     const cause = 'An IP allow list contains containers or nodes only by a wider subnet, and would lock them out.';
     obstacles.push(obstacle(cause, `${lists.Reason} Then:`, confirm(lists.Name)));
+  }
+  // Only where the cluster has it on already. The migration could keep it off only for all services.
+  const external = Kept.filter(({ Name, Service }) => Name === 'http-internal-dns' && Service !== '');
+  if (external.length > 0 && !Changes.some(({ Name }) => Name === 'http-internal-dns')) {
+    const cause = 'The setting http-internal-dns is on, and services can no longer be exempt from it.';
+    const reasons = external.map(({ Service, Reason }) => `${Service}: ${Reason}`);
+    obstacles.push(obstacle(cause, ...reasons, 'Then:', '$ shoal swarm update --confirm http-internal-dns'));
   }
   const kept = Kept.filter(({ Name }) => Name === 'bind-mount-placement');
   // 0.5.0 also keeps values for services that were removed.

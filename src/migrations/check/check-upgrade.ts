@@ -61,10 +61,13 @@ function oldNodes({ Nodes }: CheckedCluster): string[] {
 
 /** A worker cannot ask for the cluster's settings, but its nftables chains show those that it follows. */
 async function checkWorker(context: CheckContext): Promise<string[]> {
-  const table = await context.runOnNode?.('sh', ['-c', 'PATH=$PATH:/usr/sbin:/sbin; nft --terse list table ip shoal']);
+  const script = 'PATH=$PATH:/usr/sbin:/sbin; nft --terse list table ip shoal && nft list tables';
+  const table = await context.runOnNode?.('sh', ['-c', script]);
   if (!table?.stdout) return [];
   const lacksChain = (name: string) => !table.stdout.includes(`chain ${name} {`);
-  const rules = lacksChain('before_iptables') ? ((await inspectThisNode(context))?.userRules ?? []) : [];
+  // Beside an engine with its own table, the chain is missing whatever the setting, and nothing changes.
+  const matchesTaskPort = lacksChain('before_iptables') && !table.stdout.includes('table ip docker-bridges');
+  const rules = matchesTaskPort ? ((await inspectThisNode(context))?.userRules ?? []) : [];
   const obstacles = lacksChain('tunnel_input') ? unknownSourcesIn(await askDoctor(context)) : [];
   if (rules.length === 0) return obstacles;
   const firewall = obstacle(

@@ -44,10 +44,19 @@ export function adoptProxySubnet(migration: Migration): void {
     );
 }
 
-/** Each variable and config is judged alone: a wide subnet in one says nothing of a list of proxies in another. */
+/** Each variable, config and secret is judged alone: a wide subnet in one says nothing of a list of proxies in another. */
 function mayTrustPresentSources(view: View, service: Service): boolean {
-  const { Env = [], Command = [], Args = [], Configs = [] } = service.Spec!.TaskTemplate?.ContainerSpec ?? {};
-  const files = Configs.map(({ ConfigID }) => Buffer.from(view.get('Config', ConfigID)?.Spec?.Data ?? []).toString());
+  const {
+    Env = [],
+    Command = [],
+    Args = [],
+    Configs = [],
+    Secrets = [],
+  } = service.Spec!.TaskTemplate?.ContainerSpec ?? {};
+  const files = [
+    ...Configs.map(({ ConfigID }) => view.get('Config', ConfigID)),
+    ...Secrets.map(({ SecretID }) => view.get('Secret', SecretID)),
+  ].map((file) => Buffer.from(file?.Spec?.Data ?? []).toString());
   const sources = presentSourcesOf(view, service);
   const next = parseCIDR(subnet)!.block;
   return [...Env, [...Command, ...Args].join(' '), ...files].some((text) => {

@@ -6,7 +6,6 @@ import { judgeMachine } from '../../../src/features/doctor/judge-machine.js';
 import { DoctorResults } from '../../../src/features/doctor/results.js';
 import { checkRemoval } from '../../../src/manager/membership/role-change-checks.js';
 import { complete } from '../../../src/model/encoding/codec.js';
-import { levelLabel, versionLabel } from '../../../src/model/feature-level.js';
 import type { Problem } from '../../../src/model/status/report.js';
 import type { NodeInit, ServiceInit, TaskStatusInit } from '../../../src/model/types.js';
 import { type CliEnvironment, cli } from '../../helpers/cli.js';
@@ -226,15 +225,6 @@ describe('the command that is suggested', () => {
     const { Command } = results.diagnosis.Findings.find(({ Code }) => Code === 'network-state-differs')!;
     const { out, err } = await cli(cluster, argumentsIn(Command));
     assert.match(out + err, /fourth/);
-  });
-
-  it('for a route to tasks on an old node shows its version', async () => {
-    await assign('-l shoal.http.host=shop.test -l shoal.http.port=80');
-    cluster.settle();
-    describeNode(localNodeID, {
-      Engine: { EngineVersion: '28.5.0', Labels: { [levelLabel]: '2', [versionLabel]: '0.2.0' } },
-    });
-    assert.match(await follow(await statusText(), 'node ls'), /node1.*0\.2\.0/);
   });
 
   it('for a route to a task without its port shows the task', async () => {

@@ -73,6 +73,7 @@ describe('the commands in the messages of the sources', () => {
     const lines = readdirSync(src, { recursive: true, encoding: 'utf8' })
       .filter((name) => /\.tsx?$/.test(name) && !name.includes('generated/'))
       .filter((name) => !name.startsWith('cli/help/')) // help.test.ts parses the examples as a shell would
+      .filter((name) => name !== 'migrations/check/check-settings.ts') // for the previous release, which upgrade-check.full.test.ts runs
       .flatMap((name) => commandsIn(readFileSync(join(src, name), 'utf8')));
     assert.ok(lines.length > 150);
     assert.deepEqual(lines.flatMap(errorsOf), []);

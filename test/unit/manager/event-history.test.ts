@@ -21,8 +21,8 @@ class Manager {
   readonly store = new Store(undefined, undefined, this.history);
   readonly proposer = new LocalProposer(this.store);
 
-  constructor(FeatureLevel = 5) {
-    this.proposer.commit({ Operations: [{ Action: 'create', Cluster: { ID: 'c', FeatureLevel } }] });
+  constructor() {
+    this.proposer.commit({ Operations: [{ Action: 'create', Cluster: { ID: 'c' } }] });
   }
 
   create(Name: string, Actor: ActorInit | null = ada): this {
@@ -36,8 +36,8 @@ class Manager {
     this.history.record({ index, changes, origin: '', time: Time, actor: actor && complete('Actor', actor) }, null);
   }
 
-  async restoreFrom({ store }: Manager): Promise<this> {
-    await this.store.restore(store.index, store.snapshot());
+  async restoreFrom({ store }: Manager, withJournal = true): Promise<this> {
+    await this.store.restore(store.index, store.snapshot({ withJournal }));
     return this;
   }
 
@@ -66,10 +66,10 @@ describe('the event history', () => {
     assert.deepEqual(seen, [['b', 'ada']]);
   });
 
-  it('has a gap after a snapshot of feature level 4, and passes the gap on', async () => {
-    const manager = await new Manager().restoreFrom(new Manager(4).create('a'));
+  it('has a gap after a snapshot without events, and passes the gap on', async () => {
+    const manager = await new Manager().restoreFrom(new Manager().create('a'), false);
     assert.deepEqual([manager.ids, manager.history.missingUntil_ms('change')], [[], now_ms]);
-    manager.create('b').proposer.commit({ Operations: [{ Action: 'update', Cluster: { ID: 'c', FeatureLevel: 5 } }] });
+    manager.create('b');
     const joined = await new Manager().restoreFrom(manager);
     assert.deepEqual([joined.ids, joined.history.missingUntil_ms('change')], [['b'], Date.parse(Time)]);
   });

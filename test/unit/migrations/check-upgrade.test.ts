@@ -117,10 +117,16 @@ describe('the check before an upgrade', () => {
     for (const name of ['http-default-port', 'http-internal-dns', 'volume-backup-timeout', 'on-listen-timeout'])
       daemon.keep(name, 'db');
     daemon.keep('http-proxy-subnet');
+    (daemon.plan as FormerPlan).Changes.push({ Name: 'http-internal-dns' });
     daemon.keep('bind-mount-placement', 'removed');
     assert.equal(await obstacles(), '');
     daemon.keep('bind-mount-placement', 'db');
     assert.match(await obstacles(), /\n {2}db: A reason\.\n.*--confirm bind-mount-placement --yes$/s);
+  });
+
+  it('stops for a service that is exempt from the internal DNS of a cluster that has it on', async () => {
+    daemon.keep('http-internal-dns', 'db');
+    assert.match(await obstacles(), /\n {2}db: A reason\.\n.*--confirm http-internal-dns$/s);
   });
 
   describe('with old settings for the firewall, the proxy and the tunnel', () => {
@@ -166,6 +172,8 @@ describe('the check before an upgrade', () => {
     daemon.notes = [natNote];
     daemon.chains = 'table ip shoal {\n}';
     assert.match(await obstacles(), /--dport 80.*Upgrade the managers first.*w1 would be cut off/s);
+    daemon.chains += '\ntable ip docker-bridges';
+    assert.doesNotMatch(await obstacles(), /--dport 80/);
     daemon.chains = 'table ip shoal {\n\tchain before_iptables {\n}\n\tchain tunnel_input {\n}\n}';
     assert.equal(await obstacles(), '');
   });

@@ -66,6 +66,28 @@ describe('the first upgraded manager', () => {
     assert.doesNotMatch(message, /log-rotation/);
   });
 
+  it('splits a migration that is too large for one entry, and changes the cluster last', async () => {
+    setCluster(oldDefaults);
+    const Labels = { note: 'x'.repeat(3 * 1024 * 1024) };
+    for (const ID of ['a', 'b', 'c']) {
+      const Spec = {
+        Name: ID,
+        Labels: { ...Labels, 'shoal.http.host': `${ID}.test` },
+        TaskTemplate: { ContainerSpec: { Image: 'web' } },
+      };
+      local.commit({ Operations: [{ Action: 'create', Service: { ID, Spec } }] });
+    }
+    await store.read();
+    assert.deepEqual(
+      proposed.map(({ Operations }) => Operations!.some(({ Cluster }) => Cluster)),
+      [false, false, false, true],
+    );
+    assert.deepEqual(
+      [...local.store.list('Service')].map(({ Spec }) => Spec!.Labels['shoal.http.port']),
+      ['80', '80', '80'],
+    );
+  });
+
   it('leaves no trace of the defaults once all managers are upgraded', async () => {
     setCluster(oldDefaults);
     await store.read();

@@ -186,10 +186,12 @@ describe('the migration of HTTP routes', () => {
       'a variable': { Env: ['TRUSTED_PROXIES=172.16.0.0/12', 'OFFICE=10.0.0.0/8'] },
       'an argument': { Args: ['--forwarded-allow-ips', '192.168.5.1'] },
       'a config': { Configs: [{ ConfigID: 'conf', ConfigName: 'conf' }] },
+      'a secret': { Secrets: [{ SecretID: 'conf', SecretName: 'conf' }] },
     }))
       it(`stores off if ${where} names the proxy's present addresses`, () => {
         const Data = Buffer.from('set_real_ip_from 192.168.5.0/24;');
         world.commit([{ Action: 'create', Config: { ID: 'conf', Spec: { Name: 'conf', Data } } }]);
+        world.commit([{ Action: 'create', Secret: { ID: 'conf', Spec: { Name: 'conf', Data } } }]);
         routed('web', {}, container);
         assert.match(migrate(), /may trust the HTTP proxy by its present addresses: web\./);
         assert.equal(subnet(), 'off');

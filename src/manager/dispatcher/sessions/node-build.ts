@@ -1,9 +1,6 @@
 import { ShoalError } from '../../../model/errors.js';
-import { levelLabel, newestLevel, versionOfLevel } from '../../../model/feature-level.js';
+import { levelLabel, previousLevel, versionOfLevel } from '../../../model/feature-level.js';
 import type { Hello } from '../../../model/types.js';
-
-/** Managers work with nodes of the previous release, and of no earlier one. */
-const previousLevel = newestLevel - 1;
 
 /** `who`: the node or the machine. `next`: what follows the installation. */
 export function outdatedBuildError(who: string, next: string): ShoalError {

@@ -85,16 +85,19 @@ export const clusterOperations: OperationGroups = {
       summary: 'Read a whole backup file and count its objects',
       ...backupUpload,
       responses: ok(
-        object({
-          Version: text('Version of Shoal that created the backup'),
-          ClusterID: text(),
-          CreatedAt: text(),
-          Services: integer(),
-          Networks: integer(),
-          Secrets: integer(),
-          Configs: integer(),
-          Nodes: integer(),
-        }),
+        object(
+          {
+            Version: text('Version of Shoal that created the backup'),
+            ClusterID: text(),
+            CreatedAt: text(),
+            Services: integer(),
+            Networks: integer(),
+            Secrets: integer(),
+            Configs: integer(),
+            Nodes: integer(),
+          },
+          { Warnings: list(text('What a restore changes, if an earlier release made the backup')) },
+        ),
       ),
     },
     'POST /shoal/restore': {
