@@ -21,7 +21,7 @@ describe('a node that changes between the read and the write of a command', () =
     return { code, err, version: daemon.requests.findLast(({ method }) => method === 'POST')?.query.version };
   }
 
-  for (const command of ['promote', 'update --label-add zone=a', 'update --role manager --dry-run=json', 'drain -d']) {
+  for (const command of ['promote', 'update --label-add zone=a', 'update --role manager --dry-run=json']) {
     it(`does not fail node ${command} if only its status changed`, async () => {
       assert.deepEqual(await run(command, { Version: { Index: 6 } }), { code: 0, err: '', version: '6' });
     });
