@@ -209,6 +209,7 @@ describe('the ports of tasks, in a cluster that has a node with an old nft', fun
   before(async () => {
     await formCluster(lab(), 1);
     await nodesReady(host(0), 3);
+    await shoalOutput(host(0), 'swarm', 'update', '--http-proxy-subnet=off'); // tasks then see the addresses of nodes
     await create('plain', 8080);
     await dockerOutput(host(0), 'network', 'create', '-d', 'overlay', '--subnet=172.30.0.0/24', 'blue');
     await create('overlaid', 8081, '--network=blue');
