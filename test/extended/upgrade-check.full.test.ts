@@ -122,10 +122,14 @@ describe('the check before an upgrade, in a cluster of 0.5.0 with the defaults o
       });
 
       it('upgrades both nodes once its advice is followed, and the port stays closed', async () => {
-        await shell(worker, `iptables -I ${rule(8080)}`);
+        assert.match(refusal, /ON EVERY NODE/);
+        for (const host of [manager, worker]) await shell(host, `iptables -I ${rule(8080)}`);
         await followAdvice(refusal);
+        await shell(worker, `iptables -D ${rule(80)}`);
         await upgrade(manager);
         await upgrade(worker);
+        assert.deepEqual([await isServed(manager), await isServed(worker)], [false, false]);
+        await shell(manager, `iptables -D ${rule(8080)}`);
         await eventually(async () => ((await isServed(manager)) ? undefined : 'the manager does not serve'));
         assert.equal(await isServed(worker), false);
       });

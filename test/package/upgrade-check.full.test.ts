@@ -56,10 +56,10 @@ describe("the Debian package over that of 0.5.0, with a rule for a container's p
 
   it('is refused while the daemon is stopped, which could not be checked', async () => {
     await worker.shell('systemctl stop shoal.socket shoal.service');
-    const { code, stderr } = await install(worker);
-    assert.notEqual(code, 0, stderr);
+    const { code, stdout, stderr } = await install(worker);
+    assert.notEqual(code, 0, stdout + stderr);
     assert.equal(await dpkgStatus(worker), 'install ok installed 0.5.0');
-    await worker.shell(/systemctl start shoal/.exec(stderr)![0]);
+    await worker.shell(/systemctl start shoal/.exec(stdout + stderr)![0]);
     await eventually(
       async () => (await manager.shell('shoal node ls --format {{.Status}}')).trim() === 'Ready\nReady',
       'both nodes are ready',

@@ -33,6 +33,9 @@ const removedFlags = [
 ];
 
 export const rewriteRules = "must match the published port, not a container's port or address";
+const addRules =
+  'For each such rule, add one for the published port ON EVERY NODE, and save it: only the node that a client connects to will check its rules. Then:';
+const removeRules = 'Afterwards, delete the old rules.';
 const checkProxy =
   'ACME servers, receivers, S3 repositories, registries and external CAs must be reachable through that proxy, or listed in NO_PROXY';
 const listProxies =
@@ -71,7 +74,7 @@ export async function checkSettings(context: CheckContext, cluster: CheckedClust
 
 function chosenValues({ Overridden }: FormerPlan): string[] {
   const preparations: Record<string, string[]> = {
-    'firewall-match': [`Your rules in DOCKER-USER ${rewriteRules}. Rewrite them on each node, then:`, confirmFirewall],
+    'firewall-match': [`Your rules in DOCKER-USER ${rewriteRules}.`, addRules, confirmFirewall, removeRules],
     'outbound-proxy': [`If a daemon has a proxy, ${checkProxy}. Then:`, confirmProxy],
   };
   return Overridden.filter(({ Name }) => removedFlags.includes(Name)).map(({ Name, Value, Latest, Effect }) =>
@@ -83,16 +86,21 @@ function chosenValues({ Overridden }: FormerPlan): string[] {
   );
 }
 
-async function dependentServices({ client }: CheckContext, { Kept, Changes }: FormerPlan): Promise<string[]> {
+async function isSwitchedOn(client: CheckContext['client'], label: string): Promise<boolean> {
+  const { Spec } = await client.get<{ Spec: { Labels?: Record<string, string> } }>('/swarm');
+  return Spec.Labels?.[label] === 'on';
+}
+
+async function dependentServices({ client }: CheckContext, { Kept }: FormerPlan): Promise<string[]> {
   const obstacles: string[] = [];
   const lists = Kept.find(({ Name }) => Name === 'http-allow-lists');
   if (lists) {
     const cause = 'An IP allow list contains containers or nodes only by a wider subnet, and would lock them out.';
     obstacles.push(obstacle(cause, `${lists.Reason} Then:`, confirm(lists.Name)));
   }
-  // Only where the cluster has it on already. The migration could keep it off only for all services.
+  // The migration can keep it off only for all services, which must not override the owner's choice.
   const external = Kept.filter(({ Name, Service }) => Name === 'http-internal-dns' && Service !== '');
-  if (external.length > 0 && !Changes.some(({ Name }) => Name === 'http-internal-dns')) {
+  if (external.length > 0 && (await isSwitchedOn(client, 'shoal.http.internal-dns'))) {
     const cause = 'The setting http-internal-dns is on, and services can no longer be exempt from it.';
     const reasons = external.map(({ Service, Reason }) => `${Service}: ${Reason}`);
     obstacles.push(obstacle(cause, ...reasons, 'Then:', '$ shoal swarm update --confirm http-internal-dns'));
@@ -126,8 +134,9 @@ function firewallRules({ Nodes }: CheckedCluster, facts: ReadonlyMap<string, Nod
       ...(unknown.length > 0
         ? [`The rules of ${namesOf(unknown)} could not be read. Look there:`, `$ ${listUserRules}`]
         : []),
-      'Add a rule for the published port beside each such rule, and save it. Then:',
+      addRules,
       confirmFirewall,
+      removeRules,
     ),
   ];
 }

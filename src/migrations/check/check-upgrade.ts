@@ -82,11 +82,11 @@ async function checkWorker(context: CheckContext): Promise<string[]> {
 export function upgradeRefusal({ running, obstacles }: UpgradeCheck, isInstalled: boolean, override: string): CliError {
   const reinstall = `Install ${running} on this node again before anything restarts its daemon: the new version would start unchecked.`;
   const lines = [
-    'The upgrade was stopped before it changed the cluster.',
+    `The upgrade was stopped before it changed the cluster. For the steps below, use the client of ${previousRelease} on a manager.`,
     ...obstacles,
     [
       ...(isInstalled && (isPrevious(running) || isTooOld(running)) ? [reinstall] : []),
-      `Follow the steps above in their order, with the client of ${previousRelease} on a manager. Then repeat the upgrade.`,
+      'Follow the steps above in their order. Then repeat the upgrade.',
       override,
     ].join('\n'),
   ];

@@ -25,6 +25,7 @@ class PlayedDaemon {
   outputs = { own: clean, worker: clean };
   jobState = 'complete';
   chains = '';
+  labels = {};
   notes: object[] = [];
   readonly requests: string[] = [];
   #now_ms = 0;
@@ -41,6 +42,7 @@ class PlayedDaemon {
     const State = this.worker.IsDown ? 'unknown' : 'ok';
     return {
       '/version': { Components: [{ Name: 'Shoal', Version: this.version }] },
+      '/swarm': { Spec: { Labels: this.labels } },
       '/info': { Swarm: this.swarm },
       '/shoal/upgrade': { NodeID: 'm1-id', Nodes },
       '/shoal/settings/plan': this.plan,
@@ -117,15 +119,15 @@ describe('the check before an upgrade', () => {
     for (const name of ['http-default-port', 'http-internal-dns', 'volume-backup-timeout', 'on-listen-timeout'])
       daemon.keep(name, 'db');
     daemon.keep('http-proxy-subnet');
-    (daemon.plan as FormerPlan).Changes.push({ Name: 'http-internal-dns' });
     daemon.keep('bind-mount-placement', 'removed');
     assert.equal(await obstacles(), '');
     daemon.keep('bind-mount-placement', 'db');
     assert.match(await obstacles(), /\n {2}db: A reason\.\n.*--confirm bind-mount-placement --yes$/s);
   });
 
-  it('stops for a service that is exempt from the internal DNS of a cluster that has it on', async () => {
+  it('stops for a service that is exempt from the internal DNS that the owner has switched on', async () => {
     daemon.keep('http-internal-dns', 'db');
+    daemon.labels = { 'shoal.http.internal-dns': 'on' };
     assert.match(await obstacles(), /\n {2}db: A reason\.\n.*--confirm http-internal-dns$/s);
   });
 
