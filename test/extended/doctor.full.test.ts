@@ -267,6 +267,6 @@ describe('shoal doctor on three hosts, the third behind NAT', function () {
     await third.partition();
     await awaitProblem('no-leader');
     const { stdout } = await shoal(manager, 'doctor');
-    assert.match(stdout, /from node1 do not reach node3 \[cluster-port-blocked\].*\[no-leader\]/s);
+    assert.match(stdout, /from node1, node2 do not reach node3 \[cluster-port-blocked\].*\[no-leader\]/s);
   });
 });
