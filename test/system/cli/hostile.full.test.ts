@@ -185,22 +185,15 @@ describe('invalid input', () => {
       const before = 'abcdefgh'[at];
       bomb.push(`${letter}: &${letter} [${Array.from({ length: 9 }, () => `*${before}`).join(',')}]`);
     }
-    for (const input of [
-      '{',
-      'a: b: c',
-      '\t- x',
-      '\u0000',
-      '%YAML 9',
-      '&a [*a]',
-      'a: *b',
-      bomb.join('\n'),
-      '- 1',
-      '5',
-    ]) {
+    for (const input of ['{', 'a: b: c', '\t- x', '%YAML 9', '&a [*a]', 'a: *b', bomb.join('\n'), '- 1', '5']) {
       const { code, err } = await cli(deaf, ['stack', 'deploy', '-c', '-', 's'], { input });
       assert.equal(code, 1, input);
       assert.match(err, /^yaml: |^top-level object must be a mapping|^\(root\) /, input);
     }
+    assert.match(
+      (await cli(deaf, ['stack', 'deploy', '-c', '-', 's'], { input: '\u0000' })).err,
+      /:1: invalid UTF-8 text/,
+    );
   });
 
   it('references cannot change the API path', async () => {

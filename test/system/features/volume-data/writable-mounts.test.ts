@@ -114,7 +114,7 @@ describe('writable mounts without a plain named volume', () => {
       ['rollback', [hex]],
       ['update --volume-backup off', []],
     ] as const) {
-      await api.shoal(`service ${command} -d shop_db`);
+      await api.shoal(`service ${command} --accept-data-loss -d shop_db`);
       lead();
       assert.deepEqual([keptOn('n2'), api.backend.view.volumeOn('n2', stable) !== undefined], [kept, true], command);
     }
@@ -223,7 +223,7 @@ describe('writable mounts without a plain named volume', () => {
   itInFull("do not get a directory back by an operator's rollback, or by a volume of its name", async () => {
     const mounts = [bind, { Type: 'volume', Source: directory, Target: '/named' }];
     await runApp([bind], managed);
-    await deployApp(mounts, {});
+    await deployApp(mounts, { 'shoal.volume.unpinned': '/files' });
     lead();
     assert.equal(api.backend.view.volumeOn('n2', directory), undefined);
     const { Spec } = (await api.call('GET', '/services/shop_app')).body;
@@ -341,7 +341,9 @@ describe('writable mounts without a plain named volume', () => {
   itInFull('are named by an update that ends their backups by mounting something else there', async () => {
     await api.label();
     addAnonymous();
-    const { err } = await api.shoal('service update -d --mount-add src=more,dst=/data/tables shop_db');
+    const { err } = await api.shoal(
+      'service update -d --accept-data-loss --mount-add src=more,dst=/data/tables shop_db',
+    );
     assert.match(err, /disables all backups and copies of the anonymous volume at \/data\/tables/);
   });
 
