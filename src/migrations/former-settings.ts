@@ -1,4 +1,5 @@
 import type { Cluster } from '../model/types.js';
+import { isForPreviousNodes } from './task-port-match.js';
 
 // Up to 0.5.0, a cluster kept the defaults of the release that had created it, and could keep single values for a service.
 
@@ -57,6 +58,21 @@ export const formerSettings = {
 
 export type FormerSettingName = keyof typeof formerSettings;
 
+/** The settings whose flag and label are gone. */
+export const removedSettings: readonly FormerSettingName[] = [
+  'on-listen-timeout',
+  'rollback-target',
+  'volume-anonymous',
+  'volume-missing-external',
+  'task-ports',
+  'firewall-match',
+  'outbound-proxy',
+  'http-default-port',
+  'http-breaking-changes',
+  'adaptive-heartbeat',
+  'image-lookup',
+];
+
 /** Releases before 0.5.0 stored no version, but each left a mark on the clusters that it created. */
 export function versionOf({ Defaults, InitialFeatureLevel, RebalancesByDefault }: Cluster): string {
   if (Defaults) return Defaults.Version;
@@ -74,7 +90,8 @@ export function chosenValueOf(name: FormerSettingName, cluster: Cluster): string
 export function formerValueOf(name: FormerSettingName, cluster: Cluster, serviceName = ''): string {
   const { since, before, today } = formerSettings[name];
   const keptFor = (Service: string) =>
-    cluster.Defaults?.Kept.find((one) => one.Name === name && one.Service === Service)?.Value;
+    cluster.Defaults?.Kept.find((one) => one.Name === name && one.Service === Service && !isForPreviousNodes(one))
+      ?.Value;
   const byVersion = versions.indexOf(versionOf(cluster)) < versions.indexOf(since) ? before : today;
   return (serviceName && keptFor(serviceName)) || (chosenValueOf(name, cluster) ?? keptFor('') ?? byVersion);
 }

@@ -39,8 +39,7 @@ export class Migration {
   apply(operations: readonly OperationInit[]): void {
     if (operations.length === 0) return;
     const Operations = operations.map(({ ExpectedVersion: _, ...operation }) => operation);
-    const result = this.#draft.apply(this.#draft.index + 1, encodeTransaction({ Time: this.time, Operations }));
-    if (!result.ok) throw new Error(`the state cannot be migrated: ${result.message}`);
+    this.#draft.applyOrThrow({ Time: this.time, Operations }, 'the state cannot be migrated');
     this.operations.push(...Operations);
   }
 

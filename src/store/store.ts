@@ -1,14 +1,14 @@
 import type { Logger } from 'winston';
-import { messageOf } from '../model/errors.js';
+import { messageOf, ShoalError } from '../model/errors.js';
 import type { Metrics } from '../model/metrics/metrics.js';
-import type { Transaction } from '../model/types.js';
+import type { Transaction, TransactionInit } from '../model/types.js';
 import type { StateMachine } from '../raft/node.js';
 import { diffTables } from './diff-tables.js';
 import { type NamedKind, type ObjectKind, type ObjectTypes, objectKinds } from './kinds.js';
 import { decodeSnapshot, encodeSnapshot } from './snapshot.js';
 import { ObjectTables } from './tables.js';
 import { applyTransaction } from './transaction.js';
-import { decodeTransaction } from './transaction-codec.js';
+import { decodeTransaction, encodeTransaction } from './transaction-codec.js';
 import type { ApplyResult, Commit, Journal, View } from './view.js';
 
 /**
@@ -99,6 +99,12 @@ export class Store implements View, StateMachine {
     if (changes.length > 0) this.notifyWatchers(commit);
     done?.();
     return result;
+  }
+
+  /** Applies a transaction to a state that is not replicated. Throws `internal`, with `problem` and the reason, if it is rejected. */
+  applyOrThrow(transaction: TransactionInit, problem: string, index = this.index + 1): void {
+    const result = this.apply(index, encodeTransaction(transaction));
+    if (!result.ok) throw new ShoalError('internal', `${problem}: ${result.message}`);
   }
 
   /** Calls back with every commit from now on, in order, right after it was applied; the returned function unsubscribes. */

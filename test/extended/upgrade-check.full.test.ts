@@ -1,13 +1,15 @@
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { daemonVersion } from '../../src/lab/http.js';
 import type { Lab } from '../../src/lab/lab.js';
 import { listUserRules } from '../../src/migrations/check/inspect-nodes.js';
+import { newestLevel } from '../../src/model/feature-level.js';
 import { packageRoot } from '../../src/model/package-root.js';
 import { eventually } from '../helpers/eventually.js';
 import { api, getFromClient, relaxedHeartbeat, shoal, useTestLab } from '../helpers/lab.js';
 import { releases, useRelease } from '../helpers/upgrades/releases.js';
-import { upgrade } from '../helpers/upgrades/upgrade-node.js';
+import { swarmOf, upgrade } from '../helpers/upgrades/upgrade-node.js';
 
 describe('the check before an upgrade, in a cluster of 0.5.0 with the defaults of 0.3', function () {
   this.timeout(240_000);
@@ -107,7 +109,7 @@ describe('the check before an upgrade, in a cluster of 0.5.0 with the defaults o
       before(() => shell(worker, `iptables -I ${rule(80)}`));
 
       it('refuses to upgrade that worker first', async () => {
-        assert.match(await refusalOf(worker), /This node's own firewall rules .*Upgrade the managers first/s);
+        assert.match(await refusalOf(worker), /This node's own firewall rules .*--ctorigdstport/s);
       });
 
       it('refuses at the first manager, also with --all --force, and changes nothing', async () => {
@@ -133,6 +135,57 @@ describe('the check before an upgrade, in a cluster of 0.5.0 with the defaults o
         await eventually(async () => ((await isServed(manager)) ? undefined : 'the manager does not serve'));
         assert.equal(await isServed(worker), false);
       });
+    });
+  });
+
+  describe('whose daemons are replaced without the check', () => {
+    const lab = useCluster();
+    const isServed = async (host: Host) => (await getFromClient(lab(), host.address, 8080)) !== undefined;
+    const oldRule = 'DOCKER-USER -p tcp -m tcp --dport 80 -j DROP';
+    async function assertClosed(): Promise<void> {
+      assert.deepEqual([await isServed(manager), await isServed(worker)], [false, false]);
+    }
+    const workerIsReady = () =>
+      eventually(async () => (await api<{ Ready: boolean }>(worker, 'GET', '/shoal/daemon')).body.Ready, 'it is ready');
+    async function replaceDaemon(host: Host, folder: string): Promise<void> {
+      await host.install(folder);
+      if (await host.isDaemonUp()) await host.signalDaemon('SIGTERM');
+      await host.startDaemon();
+    }
+
+    before(async () => {
+      await shell(manager, `shoal service update -q --constraint-add node.role==worker web`);
+      await eventually(async () => ((await isServed(manager)) && (await isServed(worker)) ? undefined : 'not served'));
+      await shell(worker, `iptables -I ${oldRule}`);
+      await assertClosed();
+    });
+
+    it('keeps the rule of a worker with 0.5.0 in effect when the manager has migrated the cluster', async () => {
+      await replaceDaemon(manager, packageRoot());
+      await eventually(async () => (await swarmOf(manager)).FeatureLevel?.Level === newestLevel, 'the newest level');
+      await replaceDaemon(worker, installation); // it then has its table from the new manager
+      await workerIsReady();
+      await assertClosed();
+    });
+
+    it('does not start on that worker until its advice is followed, and the port stays closed', async () => {
+      await assert.rejects(replaceDaemon(worker, packageRoot()));
+      const log = readFileSync(worker.daemonLog, 'utf8');
+      const refusal = log.slice(log.indexOf('the daemon was upgraded without a check'));
+      assert.ok(refusal.includes(`-A ${oldRule}`), log);
+      await assertClosed();
+
+      const match = /-m conntrack .*PUBLISHED_PORT/.exec(refusal)![0].replace('PUBLISHED_PORT', '8080');
+      const newRule = `DOCKER-USER -p tcp ${match} -j DROP`;
+      for (const host of [manager, worker]) await shell(host, `iptables -I ${newRule}`);
+      await shell(worker, `iptables -D ${oldRule}`);
+      await assertClosed(); // by the nftables rules that 0.5.0 has left
+      await shell(worker, commandsIn(refusal)[0]!);
+      await worker.startDaemon();
+      await workerIsReady();
+      await assertClosed();
+      await shell(manager, `iptables -D ${newRule}`);
+      await eventually(async () => ((await isServed(manager)) ? undefined : 'the manager does not serve'));
     });
   });
 

@@ -125,6 +125,16 @@ function testUpgrade(cluster: ServingCluster): void {
       return type(deployLine(`${label}: "${port}"`));
     }));
 
+  if (cluster.defaults === '0.3')
+    it('keeps the source of HTTP requests, until the command in the notes of the migration changes it', () =>
+      changeSafely(async () => {
+        const events = await type('events --since 1h --until 0s --filter type=cluster --format json');
+        const [, command] = /stays off, .*?run \\"shoal (.*?)\\"/.exec(events) ?? assert.fail(events);
+        assert.equal((await settingsAt(manager())).labels['shoal.http.proxy-subnet'], 'off');
+        await type(command!);
+        await type('swarm update --http-proxy-subnet ""');
+      }));
+
   it('keeps all data when its containers crash', async () => {
     // A new task of a service that is not pinned gets the image that has the tag by then.
     const crashed = (await containers()).filter(({ service }) => service !== 'unresolved');

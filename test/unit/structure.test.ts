@@ -179,10 +179,12 @@ describe('the structure of the sources', () => {
     assert.deepEqual(entries.map(fromRoot).sort(), [
       'src/cli/lab/hosts.ts',
       'src/cli/upgrade/upgrade.ts',
+      'src/daemon/main.ts',
       'src/features/cluster-upgrade/cli/upgrade-command.ts',
       'src/manager/backup/open-backup.ts',
       'src/manager/controllers/feature-level.ts',
       'src/manager/runtime/manager-runtime.ts',
+      'src/network/routes/network-table.ts',
       'src/store/files-in-use.ts',
       'src/store/networks.ts',
       'src/store/transaction.ts',

@@ -5,6 +5,7 @@ import {
   describeMigration,
   upgradeRefusal,
 } from '../../migrations/check/check-upgrade.js';
+import { markRulesChecked } from '../../migrations/check/first-start.js';
 import { type Build, installedBuild } from '../../model/build.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { booleanFlag, type FlagValues, valueFlag } from '../base/command-line/flag.js';
@@ -120,6 +121,7 @@ export const upgrade: CommandSpec = {
     const began_ms = context.clock.monotonic();
     const mustHandOver = before.leads && (before.managers?.length ?? 0) > 1;
     print(`Restarting the daemon of ${Name}${mustHandOver ? '; another manager becomes the leader' : ''} …`);
+    await markRulesChecked(daemon.stateDirectory);
     const started = await restartDaemon(daemon);
     const timeout_ms = upgradeTimeout_ms(values);
     const ready = await awaitReady(context, { timeout_ms, unlockKey: before.unlockKey, started });

@@ -4,14 +4,15 @@ import { timestamp } from '../../model/async/clock.js';
 import { decode } from '../../model/encoding/codec.js';
 import { ShoalError } from '../../model/errors.js';
 import { newestLevel } from '../../model/feature-level.js';
-import type { BlobBatch, Cluster, OperationInit, TransactionInit } from '../../model/types.js';
+import type { BlobBatch, Cluster, OperationInit } from '../../model/types.js';
 import { Store } from '../../store/store.js';
-import { encodeTransaction } from '../../store/transaction-codec.js';
 import { demotions } from '../membership/demote-lost-managers.js';
 import { createFirstManager, type FirstManager } from '../runtime/bootstrap.js';
 import { forgetMoves } from '../volumes/forget-moves.js';
 import { requestVolumeChecks } from '../volumes/volume-checks.js';
 import { type BackupHeader, readBackup } from './backup-file.js';
+
+export const inconsistentBackup = 'the cluster state in the backup is inconsistent';
 
 /** It keeps the backup's uploads, so that a new backup of it has them too. */
 export class BackedUpStore extends Store {
@@ -49,7 +50,7 @@ export async function openBackup(
   }
   await store.restore(header.index, stateFrames());
   const migration = mayNeedMigration(store) ? planMigration(store, header.createdAt) : undefined;
-  if (migration) applyOrThrow(store, store.index + 1, migration.transaction());
+  if (migration) store.applyOrThrow(migration.transaction(), inconsistentBackup);
   const cluster = store.cluster();
   if (cluster === undefined) throw new ShoalError('invalid-argument', 'the backup contains no cluster');
   return { header, store, cluster, uploads: store.uploads, notes: migration?.notes ?? [] };
@@ -75,12 +76,6 @@ export function replaceManagers({ store }: BackedUpState, manager: FirstManager,
     ...forgetMoves(store),
   ];
   const index = indexAfterRestore(store.index, clock.now());
-  applyOrThrow(store, index, { Origin: 'restore', Time: timestamp(clock), Operations });
+  store.applyOrThrow({ Origin: 'restore', Time: timestamp(clock), Operations }, inconsistentBackup, index);
   return index;
-}
-
-function applyOrThrow(store: Store, index: number, transaction: TransactionInit): void {
-  const result = store.apply(index, encodeTransaction(transaction));
-  if (!result.ok)
-    throw new ShoalError('internal', `the cluster state in the backup is inconsistent: ${result.message}`);
 }

@@ -1,7 +1,7 @@
 import { planMigration } from '../../migrations/plan-migration.js';
 import { managersBelow, shoalVersionOf, versionOfLevel } from '../../model/feature-level.js';
 import { abbreviatedList, nodeDisplayName } from '../../model/node/node-names.js';
-import type { Node } from '../../model/types.js';
+import type { Node, TransactionInit } from '../../model/types.js';
 import type { Change } from '../../store/view.js';
 import type { Controller, ControllerPlan } from './controller.js';
 
@@ -17,8 +17,13 @@ export const featureLevelController = (level: number): Controller => ({
       const notes = older.length === 0 ? [] : [{ level: 'info', message: heldBackMessage(older, level) } as const];
       return { transactions: [], notes };
     }
+    let transactions: TransactionInit[] | undefined;
     return {
-      transactions: [planMigration(view, new Date(now).toISOString(), level).transaction()],
+      // A migration copies the state, and the runner discards this plan for as long as a manager is not connected.
+      get transactions() {
+        transactions ??= [planMigration(view, new Date(now).toISOString(), level).transaction()];
+        return transactions;
+      },
       featureLevel: level,
       outcome: {
         message: 'feature level raised: older versions can no longer be managers',

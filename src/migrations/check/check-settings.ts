@@ -1,6 +1,7 @@
 // The first manager with this version gives the whole cluster the defaults of 0.5. The running 0.5.0 knows what that would change.
 import { oneLine } from '../../cli/base/output/table.js';
 import { abbreviatedList } from '../../model/node/node-names.js';
+import { removedSettings } from '../former-settings.js';
 import {
   type CheckContext,
   type CheckedCluster,
@@ -17,20 +18,6 @@ export interface FormerPlan {
   Kept: { Name: string; Service: string; Reason: string }[];
   Overridden: { Name: string; Value: string; Flag: string; Latest: string; Effect: string }[];
 }
-
-const removedFlags = [
-  'on-listen-timeout',
-  'rollback-target',
-  'volume-anonymous',
-  'volume-missing-external',
-  'task-ports',
-  'firewall-match',
-  'outbound-proxy',
-  'http-default-port',
-  'http-breaking-changes',
-  'adaptive-heartbeat',
-  'image-lookup',
-];
 
 export const rewriteRules = "must match the published port, not a container's port or address";
 const addRules =
@@ -65,7 +52,7 @@ export async function checkSettings(context: CheckContext, cluster: CheckedClust
   obstacles.push(...(await dependentServices(context, plan)));
   const changed = [
     ...plan.Changes.map(({ Name }) => Name),
-    ...['task-ports', 'firewall-match', 'tunnel-sources', 'outbound-proxy', 'http-proxy-subnet'].filter(isKept),
+    ...['task-ports', 'firewall-match', 'tunnel-sources', 'outbound-proxy'].filter(isKept),
     // --volume-on-loss has also turned these off.
     ...plan.Overridden.flatMap(({ Name, Flag }) => (Name === Flag ? [] : Name)),
   ];
@@ -77,12 +64,13 @@ function chosenValues({ Overridden }: FormerPlan): string[] {
     'firewall-match': [`Your rules in DOCKER-USER ${rewriteRules}.`, addRules, confirmFirewall, removeRules],
     'outbound-proxy': [`If a daemon has a proxy, ${checkProxy}. Then:`, confirmProxy],
   };
-  return Overridden.filter(({ Name }) => removedFlags.includes(Name)).map(({ Name, Value, Latest, Effect }) =>
-    obstacle(
-      `You have chosen --${Name} ${Value}, and the new version has only "${Latest}": ${Effect}.`,
-      // Without --confirm, a service that depends on the old value keeps it, and the migration takes care of it.
-      ...(preparations[Name] ?? ['To accept that:', `$ shoal swarm update --${Name} ${Latest}`]),
-    ),
+  return Overridden.filter(({ Name }) => removedSettings.some((one) => one === Name)).map(
+    ({ Name, Value, Latest, Effect }) =>
+      obstacle(
+        `You have chosen --${Name} ${Value}, and the new version has only "${Latest}": ${Effect}.`,
+        // Without --confirm, a service that depends on the old value keeps it, and the migration takes care of it.
+        ...(preparations[Name] ?? ['To accept that:', `$ shoal swarm update --${Name} ${Latest}`]),
+      ),
   );
 }
 

@@ -3,8 +3,9 @@ import { CliError, DaemonError } from '../../cli/base/errors.js';
 import type { SwarmInfo } from '../../cli/system/swarm-info.js';
 import type { ServerVersion } from '../../cli/system/version.js';
 import type { EventPage } from '../../model/events/cluster-event.js';
-import { checkSettings, obstacle, rewriteRules } from './check-settings.js';
-import { type CheckContext, type CheckedCluster, inspectThisNode } from './inspect-nodes.js';
+import { checkSettings, obstacle } from './check-settings.js';
+import type { CheckContext, CheckedCluster } from './inspect-nodes.js';
+import { listTables, ownRulesObstacle } from './own-rules.js';
 import { askDoctor, unknownSourcesIn } from './tunnel-sources.js';
 
 export interface UpgradeCheck {
@@ -61,26 +62,17 @@ function oldNodes({ Nodes }: CheckedCluster): string[] {
 
 /** A worker cannot ask for the cluster's settings, but its nftables chains show those that it follows. */
 async function checkWorker(context: CheckContext): Promise<string[]> {
-  const script = 'PATH=$PATH:/usr/sbin:/sbin; nft --terse list table ip shoal && nft list tables';
-  const table = await context.runOnNode?.('sh', ['-c', script]);
-  if (!table?.stdout) return [];
-  const lacksChain = (name: string) => !table.stdout.includes(`chain ${name} {`);
-  // Beside an engine with its own table, the chain is missing whatever the setting, and nothing changes.
-  const matchesTaskPort = lacksChain('before_iptables') && !table.stdout.includes('table ip docker-bridges');
-  const rules = matchesTaskPort ? ((await inspectThisNode(context))?.userRules ?? []) : [];
-  const obstacles = lacksChain('tunnel_input') ? unknownSourcesIn(await askDoctor(context)) : [];
-  if (rules.length === 0) return obstacles;
-  const firewall = obstacle(
-    `This node's own firewall rules in DOCKER-USER ${rewriteRules}, or they would no longer protect it.`,
-    ...rules,
-    'Upgrade the managers first: the check on the first manager covers all nodes, and says what to do.',
-  );
-  return [firewall, ...obstacles];
+  const { runOnNode } = context;
+  const tables = runOnNode && (await listTables(runOnNode));
+  if (!tables) return [];
+  const firewall = await ownRulesObstacle(runOnNode, tables);
+  const tunnel = tables.includes('chain tunnel_input {') ? [] : unknownSourcesIn(await askDoctor(context));
+  return firewall ? [firewall, ...tunnel] : tunnel;
 }
 
 /** `isInstalled`: the new files have replaced those of the running daemon. `override`: how to upgrade anyway. */
 export function upgradeRefusal({ running, obstacles }: UpgradeCheck, isInstalled: boolean, override: string): CliError {
-  const reinstall = `Install ${running} on this node again before anything restarts its daemon: the new version would start unchecked.`;
+  const reinstall = `Install ${running} on this node again before anything restarts its daemon: at its start, the new version checks only this node's firewall rules.`;
   const lines = [
     `The upgrade was stopped before it changed the cluster. For the steps below, use the client of ${previousRelease} on a manager.`,
     ...obstacles,

@@ -5,9 +5,11 @@ import { buffer } from 'node:stream/consumers';
 import type { CommandContext } from '../../cli/base/context.js';
 import { CliError } from '../../cli/base/errors.js';
 
+export type RunOnNode = (command: string, args: readonly string[]) => Promise<{ stdout: string }>;
+
 export interface CheckContext extends Pick<CommandContext, 'client' | 'clock' | 'sleep'> {
   /** Runs a command on the daemon's machine. Left out: this program runs elsewhere. */
-  runOnNode?(command: string, args: readonly string[]): Promise<{ stdout: string }>;
+  runOnNode?: RunOnNode;
 }
 
 /** A part of the response of GET /shoal/upgrade. */
@@ -53,13 +55,13 @@ function parseFacts(output: string): NodeFacts {
   };
 }
 
-export async function inspectThisNode({ runOnNode }: CheckContext): Promise<NodeFacts | undefined> {
-  return runOnNode && parseFacts((await runOnNode('sh', ['-c', script])).stdout);
+export async function inspectThisNode(runOnNode: RunOnNode): Promise<NodeFacts> {
+  return parseFacts((await runOnNode('sh', ['-c', script])).stdout);
 }
 
 /** By node ID. Nodes that are down, drained or paused, or that cannot run the job, are missing. */
 export async function inspectNodes(context: CheckContext, cluster: CheckedCluster): Promise<Map<string, NodeFacts>> {
-  const own = await inspectThisNode(context);
+  const own = context.runOnNode && (await inspectThisNode(context.runOnNode));
   const facts = new Map(own && [[cluster.NodeID, own]]);
   const nodes = await context.client.get<{ ID: string; Spec: { Availability: string } }[]>('/nodes');
   const isActive = (id: string) => nodes.some(({ ID, Spec }) => ID === id && Spec.Availability === 'active');

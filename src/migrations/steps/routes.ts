@@ -4,16 +4,17 @@ import { allowedSubnetsOf, routesWithWideLists } from '../../features/https/rout
 import { wildcardOf } from '../../features/https/routes/host-names.js';
 import { httpRoutesOf } from '../../features/https/routes/http-routes.js';
 import { tokenLimitsOver } from '../../features/https/upstreams/authors.js';
+import { tunnelCollision } from '../../manager/ipam/tunnel-collisions.js';
+import { proxySubnetLabel } from '../../model/network/proxy-subnet.js';
 import { stackOf } from '../../model/service/stack-label.js';
 import type { HttpRoute } from '../../model/types.js';
-import { formerValueOf } from '../former-settings.js';
+import { chosenValueOf, formerValueOf } from '../former-settings.js';
 import type { Migration, MigrationStep } from '../migration.js';
-import { adoptProxySubnet } from './proxy-subnet.js';
 import { keepRoutePorts } from './route-ports.js';
 
 export const routeSteps: readonly MigrationStep[] = [
   keepRoutePorts,
-  adoptProxySubnet,
+  keepProxyAddresses,
   markRoutesOfTokens, // before internal hostnames are listed
   keepExternalDNS,
   reportWideAllowLists,
@@ -21,6 +22,22 @@ export const routeSteps: readonly MigrationStep[] = [
 
 const serviceNamesOf = (routes: readonly HttpRoute[]): string =>
   [...new Set(routes.map(({ ServiceName }) => ServiceName))].join(', ');
+
+/** An application may trust the HTTP proxy by its address, in a list that no manager can see. So the requests of existing routes keep their source. */
+function keepProxyAddresses(migration: Migration): void {
+  const { view, stored } = migration;
+  const cluster = stored.cluster()!;
+  if (chosenValueOf('http-proxy-subnet', cluster) || formerValueOf('http-proxy-subnet', cluster) !== 'off') return;
+  const subnet = proxySubnetLabel.read({});
+  const collision = tunnelCollision(subnet, view);
+  if (collision === undefined && httpRoutesOf(view).length === 0) return;
+  migration.setClusterLabel(proxySubnetLabel.name, 'off');
+  migration.notes.push(
+    collision === undefined
+      ? `The setting http-proxy-subnet stays off, because applications may trust the HTTP proxy by its present addresses. Once their lists of trusted proxies have ${subnet}, run "shoal swarm update --http-proxy-subnet ${subnet} --confirm http-proxy-subnet".`
+      : `The setting http-proxy-subnet stays off, because ${subnet} is ${collision}. You can choose a free subnet with --http-proxy-subnet.`,
+  );
+}
 
 /**
  * A cluster from before 0.4.0 did not record whether a token that is limited to stacks wrote a service's labels. Such a token can declare any hostname,

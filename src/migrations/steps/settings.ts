@@ -1,12 +1,17 @@
-import { newestLevel } from '../../model/feature-level.js';
-import { rowsOn } from '../../model/labels/label-table.js';
+import { newestLevel, previousLevel, supportedLevelOf } from '../../model/feature-level.js';
 import type { Cluster } from '../../model/types.js';
-import { chosenValueOf, type FormerSettingName, formerSettings, formerValueOf, versionOf } from '../former-settings.js';
+import {
+  chosenValueOf,
+  type FormerSettingName,
+  formerSettings,
+  formerValueOf,
+  removedSettings,
+  versionOf,
+} from '../former-settings.js';
 import type { Migration } from '../migration.js';
+import { keptForPreviousNodes, previousNodesMatchTaskPort } from '../task-port-match.js';
 
 const names = Object.keys(formerSettings) as FormerSettingName[];
-const isRemoved = (label: string) =>
-  names.some((name) => formerSettings[name].label === label) && !rowsOn('cluster').some(({ name }) => name === label);
 
 /**
  * The last step: gives the cluster today's defaults and the feature level. The owner's choices stay, but for those of removed settings. Until the
@@ -14,12 +19,17 @@ const isRemoved = (label: string) =>
  */
 export function adoptDefaults(migration: Migration, FeatureLevel: number): void {
   const cluster = migration.view.cluster()!;
-  const Labels = Object.fromEntries(Object.entries(cluster.Spec?.Labels ?? {}).filter(([name]) => !isRemoved(name)));
+  const Labels = { ...cluster.Spec?.Labels };
+  for (const name of removedSettings) delete Labels[formerSettings[name].label!];
+  const matchesTaskPort =
+    formerValueOf('firewall-match', cluster) === 'task-port' || previousNodesMatchTaskPort(cluster);
+  const hasPreviousNodes = [...migration.view.list('Node')].some((node) => supportedLevelOf(node) === previousLevel);
+  const Kept = matchesTaskPort && hasPreviousNodes ? [keptForPreviousNodes] : [];
   const isMixed = FeatureLevel < newestLevel;
   migration.updateCluster({
     Spec: cluster.Spec && { ...cluster.Spec, Labels },
     FeatureLevel,
-    Defaults: isMixed ? { Version: '0.5', Kept: [] } : undefined,
+    Defaults: isMixed || Kept.length > 0 ? { Version: '0.5', Kept } : undefined,
     Restarts: undefined,
     InitialFeatureLevel: isMixed ? 5 : 0,
     RebalancesByDefault: isMixed,

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { previousNodesMatchTaskPort } from '../../migrations/task-port-match.js';
 import { clusterSetting } from '../../model/labels/cluster-setting.js';
 import { trafficOptions } from '../../model/labels/label-table.js';
 import { dataPathAddressOf, dataPathPortOf } from '../../model/network/data-path.js';
@@ -249,7 +250,7 @@ export function peerOf(
     TunnelSubnets: knownTunnelSubnets(cluster),
     OtherAddresses,
     // Only nodes of the previous release read these two.
-    FirewallMatchesPublishedPort: true,
+    FirewallMatchesPublishedPort: !previousNodesMatchTaskPort(cluster),
     AcceptsOnlyNodes: true,
     ...(cluster?.NodeEncryption && {
       NodeEncryption: cluster.NodeEncryption,

@@ -246,8 +246,8 @@ export const upgradesMutants: readonly Mutant[] = [
   {
     name: 'a migration that keeps the labels of removed settings',
     file: 'migrations/steps/settings.js',
-    find: '!isRemoved(name)',
-    replace: 'true',
+    find: 'delete Labels[',
+    replace: 'void Labels[',
   },
   {
     name: 'a feature level that rises before every manager supports it',

@@ -173,7 +173,7 @@ describe('the check before an upgrade', () => {
     daemon.outputs.own = `${ownRule}\n`;
     daemon.notes = [natNote];
     daemon.chains = 'table ip shoal {\n}';
-    assert.match(await obstacles(), /--dport 80.*Upgrade the managers first.*w1 would be cut off/s);
+    assert.match(await obstacles(), /--dport 80.*--ctorigdstport.*w1 would be cut off/s);
     daemon.chains += '\ntable ip docker-bridges';
     assert.doesNotMatch(await obstacles(), /--dport 80/);
     daemon.chains = 'table ip shoal {\n\tchain before_iptables {\n}\n\tchain tunnel_input {\n}\n}';

@@ -7,7 +7,7 @@ import { Migration } from '../../../src/migrations/migration.js';
 import { routeSteps } from '../../../src/migrations/steps/routes.js';
 import { httpTargetsOf } from '../../../src/model/service/http-backends.js';
 import { stackLabel } from '../../../src/model/service/stack-label.js';
-import type { ClusterInit, ContainerSpecInit, ServiceSpecInit, TaskStatusInit } from '../../../src/model/types.js';
+import type { ClusterInit, ServiceSpecInit, TaskStatusInit } from '../../../src/model/types.js';
 import { ReconcileHarness } from '../../helpers/manager/reconcile-harness.js';
 
 type Labels = Record<string, string>;
@@ -38,10 +38,10 @@ describe('the migration of HTTP routes', () => {
     return notes.join('\n');
   }
 
-  const routed = (name: string, labels: Labels = {}, container: ContainerSpecInit = {}) =>
+  const routed = (name: string, labels: Labels = {}) =>
     world.create(name, 1, {
       Labels: { 'shoal.http.host': `${name}.test`, ...labels },
-      TaskTemplate: { ContainerSpec: { Image: 'web:1', ...container } },
+      TaskTemplate: { ContainerSpec: { Image: 'web:1' } },
     });
   const labelsOf = (name: string) => ({ ...world.service(name).Spec!.Labels });
   const portOf = (name: string) => labelsOf(name)['shoal.http.port'];
@@ -168,12 +168,15 @@ describe('the migration of HTTP routes', () => {
   describe('in a cluster without a proxy subnet', () => {
     const subnet = () => clusterLabels()['shoal.http.proxy-subnet'];
 
-    it('adopts the subnet, with a note only if there are routes', () => {
-      assert.equal(migrate(), '');
-      routed('web', {}, { Env: ['BIND=0.0.0.0', 'DB=192.168.5.77', 'PROXIES=172.16.0.0/12,10.0.0.0/8'] });
-      world.create('db', 1, { TaskTemplate: { ContainerSpec: { Image: 'db', Env: ['ALLOW=192.168.5.0/24'] } } });
-      assert.match(migrate(), /now reach tasks from 10\.253\.83\.0\/24/);
-      assert.equal(subnet(), undefined);
+    it('adopts the subnet if there is no route', () => {
+      world.create('db', 1);
+      assert.deepEqual([migrate(), subnet()], ['', undefined]);
+    });
+
+    it('stores off if there is a route, whose application may trust the present addresses', () => {
+      routed('web');
+      assert.match(migrate(), /stays off, because applications may trust .* --confirm http-proxy-subnet"/);
+      assert.equal(subnet(), 'off');
     });
 
     it('stores off if a host uses the subnet', () => {
@@ -182,24 +185,9 @@ describe('the migration of HTTP routes', () => {
       assert.equal(subnet(), 'off');
     });
 
-    for (const [where, container] of Object.entries({
-      'a variable': { Env: ['TRUSTED_PROXIES=172.16.0.0/12', 'OFFICE=10.0.0.0/8'] },
-      'an argument': { Args: ['--forwarded-allow-ips', '192.168.5.1'] },
-      'a config': { Configs: [{ ConfigID: 'conf', ConfigName: 'conf' }] },
-      'a secret': { Secrets: [{ SecretID: 'conf', SecretName: 'conf' }] },
-    }))
-      it(`stores off if ${where} names the proxy's present addresses`, () => {
-        const Data = Buffer.from('set_real_ip_from 192.168.5.0/24;');
-        world.commit([{ Action: 'create', Config: { ID: 'conf', Spec: { Name: 'conf', Data } } }]);
-        world.commit([{ Action: 'create', Secret: { ID: 'conf', Spec: { Name: 'conf', Data } } }]);
-        routed('web', {}, container);
-        assert.match(migrate(), /may trust the HTTP proxy by its present addresses: web\./);
-        assert.equal(subnet(), 'off');
-      });
-
     it("leaves the owner's subnet alone", () => {
       setLabels({ 'shoal.http.proxy-subnet': '192.168.83.0/24' });
-      routed('web', { 'shoal.http.port': '80' }, { Env: ['TRUSTED_PROXIES=172.16.0.0/12'] });
+      routed('web', { 'shoal.http.port': '80' });
       assert.deepEqual([migrate(), subnet()], ['', '192.168.83.0/24']);
     });
   });

@@ -1,9 +1,8 @@
+import { inconsistentBackup } from '../../../manager/backup/open-backup.js';
 import { complete } from '../../../model/encoding/codec.js';
-import { ShoalError } from '../../../model/errors.js';
 import type { Random } from '../../../model/random.js';
 import type { OperationInit } from '../../../model/types.js';
 import type { Store } from '../../../store/store.js';
-import { encodeTransaction } from '../../../store/transaction-codec.js';
 import { adoptRepository, markNodesLost, type RestoreSource } from './adapt-state.js';
 import { holdUnsafeServices } from './holds.js';
 import { unguardedPathWarnings } from './missing-mounts.js';
@@ -34,11 +33,8 @@ export async function prepareRecovery(
     store,
     notes,
   } = await reader.openState(request.location, request.access, request.snapshotID);
-  const apply = (Operations: OperationInit[]) => {
-    const transaction = { Origin: 'restore', Time: new Date(now).toISOString(), Operations };
-    const result = store.apply(store.index + 1, encodeTransaction(transaction, store.featureLevel));
-    if (!result.ok) throw new ShoalError('internal', `the state of the backup is contradictory: ${result.message}`);
-  };
+  const apply = (Operations: OperationInit[]) =>
+    store.applyOrThrow({ Origin: 'restore', Time: new Date(now).toISOString(), Operations }, inconsistentBackup);
   apply(await adoptRotatedPassword(store, reader, request.access.Password, random));
   apply(adoptRepository(store, request, State, now, random));
   const recovery = complete('Recovery', { ID: recoveryID, Location: request.location, State });
