@@ -14,6 +14,10 @@ export class SampleDashboard {
     Object.assign(backend, { version: shoalVersion() });
     backend.initCluster();
     addSampleCluster(backend);
+    // Its nodes have engines, but no daemons that could serve an archive.
+    const cluster = backend.view.cluster()!;
+    const Spec = { ...cluster.Spec, Labels: { ...cluster.Spec?.Labels, 'shoal.log-archive': 'off' } };
+    backend.commit({ Operations: [{ Action: 'update', Cluster: { ...cluster, Spec } }] });
     backend.usage = sampleUsage(backend);
     const others = [...backend.view.list('Node')].map(({ ID }) => ID);
     for (const node of ['', ...others]) (await this.api.addEngine(node)).handle = sampleEngine;
