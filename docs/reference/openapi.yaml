@@ -5761,9 +5761,6 @@ components:
         Omitted:
           type: number
           description: "In the first line: how many older events `tail` leaves out."
-        IsDurable:
-          type: boolean
-          description: "In the first line: always true."
       required:
         - Events
         - Warnings
@@ -8722,9 +8719,6 @@ components:
           description: services changed directly since the last deployment, other than by scaling
           items:
             type: string
-        CanRunJobs:
-          type: boolean
-          description: always true
       required:
         - Deployments
         - ChangedServices

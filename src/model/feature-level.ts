@@ -39,7 +39,7 @@ interface ReportedNode {
 /** The version of Shoal on the node; '' before its first report. */
 export function shoalVersionOf({ Description }: ReportedNode): string {
   const { Labels, EngineVersion } = Description?.Engine ?? {};
-  return Labels?.[versionLabel] ?? (EngineVersion ? 'before 0.2.0' : '');
+  return Labels?.[versionLabel] ?? (EngineVersion ? 'unknown' : '');
 }
 
 /** The highest level that the node's build supports; 0 if it has reported none. */

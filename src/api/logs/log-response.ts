@@ -3,7 +3,7 @@ import type { Clock } from '../../model/async/clock.js';
 import { Limiter } from '../../model/async/limiter.js';
 import { pause } from '../../model/async/pause.js';
 import { waitForDrain } from '../../model/async/wait-for-drain.js';
-import { encodeLogFrame, errorStream, logSearchHeader, noticeStream } from '../../model/encoding/log-frames.js';
+import { encodeLogFrame, errorStream, noticeStream } from '../../model/encoding/log-frames.js';
 import type { LogBatches, LogMessage } from '../../model/encoding/log-parser.js';
 import { codeOf, messageOf } from '../../model/errors.js';
 import type { LogSelection } from '../../model/types.js';
@@ -53,10 +53,7 @@ export class LogResponse {
     if (context.closed.aborted) this.#stop();
     context.closed.addEventListener('abort', () => this.#stop());
     const format = context.minor >= 42 && !isRaw ? 'multiplexed' : 'raw';
-    context.response.writeHead(200, {
-      'Content-Type': `application/vnd.docker.${format}-stream`,
-      [logSearchHeader]: '1', // without it, a client of 0.5.0 takes the daemon for one that cannot search
-    });
+    context.response.writeHead(200, { 'Content-Type': `application/vnd.docker.${format}-stream` });
     context.response.flushHeaders();
   }
 

@@ -49,8 +49,7 @@ async function sendEvents(api: Api, context: RequestContext): Promise<void> {
     const shownFrom = Omitted > 0 || tail === 0 ? (Events[0]?.timeNano ?? Number.POSITIVE_INFINITY) : since;
     const Warnings = [...gapWarnings(api, shownFrom / 1e6), ...lag];
     if (found.length === 0) Warnings.push(...unknownServiceWarnings(manager.view, context));
-    // Clients of 0.5.0 take a missing `IsDurable` to mean that messages are not recorded.
-    stream.writePast(lineOf({ Events, Warnings, Omitted, IsDurable: true }));
+    stream.writePast(lineOf({ Events, Warnings, Omitted }));
   };
   await api.events.follow({ since, until }, closed, sendPast, (event) => {
     const Events = follows ? select([event]) : [];

@@ -9,7 +9,7 @@ const listing: ListFormat<Setting> = {
     { name: 'Name', header: 'SETTING', value: ({ Name }) => Name },
     { name: 'Value', header: 'VALUE', value: ({ Value }) => Value },
     { name: 'Source', header: 'SOURCE', value: ({ Source }) => Source },
-    { name: 'Default', header: 'DEFAULT', value: ({ Default = '' }) => Default },
+    { name: 'Default', header: 'DEFAULT', value: ({ Default }) => Default },
     { name: 'Effect', header: 'EFFECT', value: ({ Effect }) => Effect },
   ],
 };

@@ -6,9 +6,6 @@ export const errorStream = 3;
 /** Docker's number for stdin, which logs do not use. To Shoal's clients it carries warnings that do not end the log. */
 export const noticeStream = 0;
 
-/** In the log responses of daemons that know the parameters `grep` and `archive`. Others ignore them silently. */
-export const logSearchHeader = 'Shoal-Log-Search';
-
 export interface LogFrame {
   readonly stream: number;
   readonly payload: Buffer;

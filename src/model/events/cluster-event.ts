@@ -51,6 +51,4 @@ export interface EventPage {
   Warnings: string[];
   /** In the first line: how many older events `tail` leaves out. */
   Omitted?: number;
-  /** In the first line: always true. */
-  IsDurable?: boolean;
 }

@@ -79,6 +79,5 @@ export function shownHistory(view: View, stack: string): StackHistory {
   const whole = wholeView(view); // what is covered for the caller would differ
   const last = whole.get('Deployment', Deployments.findLast((one) => !isImageUpdate(one))?.ID ?? '');
   const ChangedServices = last ? servicesChangedSince(whole, last) : [];
-  // Clients of 0.5.0 refuse --run-jobs without `CanRunJobs`.
-  return { Deployments, ChangedServices, CanRunJobs: true };
+  return { Deployments, ChangedServices };
 }
