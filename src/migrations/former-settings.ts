@@ -1,5 +1,4 @@
-import type { Cluster } from '../model/types.js';
-import { isForPreviousNodes } from './task-port-match.js';
+import type { Cluster, KeptSetting } from '../model/types.js';
 
 // Up to 0.5.0, a cluster kept the defaults of the release that had created it, and could keep single values for a service.
 
@@ -73,6 +72,14 @@ export const removedSettings: readonly FormerSettingName[] = [
   'image-lookup',
 ];
 
+/** The only value that a migration keeps: see task-port-match.ts. Managers of 0.5.0 obey it as one of their own. */
+export const keptForPreviousNodes: KeptSetting = {
+  Name: 'firewall-match',
+  Value: 'task-port',
+  Service: '',
+  Reason: 'It changes on each node when that node is upgraded.',
+};
+
 /** Releases before 0.5.0 stored no version, but each left a mark on the clusters that it created. */
 export function versionOf({ Defaults, InitialFeatureLevel, RebalancesByDefault }: Cluster): string {
   if (Defaults) return Defaults.Version;
@@ -90,8 +97,9 @@ export function chosenValueOf(name: FormerSettingName, cluster: Cluster): string
 export function formerValueOf(name: FormerSettingName, cluster: Cluster, serviceName = ''): string {
   const { since, before, today } = formerSettings[name];
   const keptFor = (Service: string) =>
-    cluster.Defaults?.Kept.find((one) => one.Name === name && one.Service === Service && !isForPreviousNodes(one))
-      ?.Value;
+    cluster.Defaults?.Kept.find(
+      (one) => one.Name === name && one.Service === Service && one.Reason !== keptForPreviousNodes.Reason,
+    )?.Value;
   const byVersion = versions.indexOf(versionOf(cluster)) < versions.indexOf(since) ? before : today;
   return (serviceName && keptFor(serviceName)) || (chosenValueOf(name, cluster) ?? keptFor('') ?? byVersion);
 }

@@ -108,8 +108,8 @@ describe('the check before an upgrade, in a cluster of 0.5.0 with the defaults o
       let refusal: string;
       before(() => shell(worker, `iptables -I ${rule(80)}`));
 
-      it('refuses to upgrade that worker first', async () => {
-        assert.match(await refusalOf(worker), /This node's own firewall rules .*--ctorigdstport/s);
+      it('refuses to upgrade that worker first, even with --force', async () => {
+        assert.match(await refusalOf(worker, '--force'), /its own firewall rules .*--ctorigdstport/s);
       });
 
       it('refuses at the first manager, also with --all --force, and changes nothing', async () => {
@@ -171,7 +171,7 @@ describe('the check before an upgrade, in a cluster of 0.5.0 with the defaults o
     it('does not start on that worker until its advice is followed, and the port stays closed', async () => {
       await assert.rejects(replaceDaemon(worker, packageRoot()));
       const log = readFileSync(worker.daemonLog, 'utf8');
-      const refusal = log.slice(log.indexOf('the daemon was upgraded without a check'));
+      const refusal = log.slice(log.indexOf('this node was not upgraded'));
       assert.ok(refusal.includes(`-A ${oldRule}`), log);
       await assertClosed();
 

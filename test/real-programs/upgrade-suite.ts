@@ -128,7 +128,7 @@ function testUpgrade(cluster: ServingCluster): void {
   if (cluster.defaults === '0.3')
     it('keeps the source of HTTP requests, until the command in the notes of the migration changes it', () =>
       changeSafely(async () => {
-        const events = await type('events --since 1h --until 0s --filter type=cluster --format json');
+        const events = await type('events --type cluster --format json');
         const [, command] = /stays off, .*?run \\"shoal (.*?)\\"/.exec(events) ?? assert.fail(events);
         assert.equal((await settingsAt(manager())).labels['shoal.http.proxy-subnet'], 'off');
         await type(command!);

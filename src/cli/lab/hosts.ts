@@ -5,6 +5,7 @@ import type { Host } from '../../lab/hosts/host.js';
 import { installationVersion, parseInstallation } from '../../lab/hosts/installation.js';
 import { runInteractive } from '../../lab/run.js';
 import { checkUpgrade, describeCheck, upgradeRefusal } from '../../migrations/check/check-upgrade.js';
+import { checkRulesBeforeUpgrade, markRulesChecked } from '../../migrations/check/own-rules.js';
 import { shoalVersion } from '../../model/version.js';
 import { createClient } from '../base/client/client.js';
 import type { CommandSpec } from '../base/command-line/command.js';
@@ -136,7 +137,8 @@ export const labInstall: CommandSpec = {
     const lab = openLab(values);
     for (const host of names.length === 0 ? lab.hosts : names.map((name) => lab.host(name))) {
       const restarts = values.get(restartFlag) && (await host.isDaemonUp());
-      if (restarts && installationVersion(folder) === shoalVersion()) await checkHost(context, host);
+      if (restarts && installationVersion(folder) === shoalVersion())
+        await checkHost(context, host, lab.layout.host(host.index).stateDirectory);
       await host.install(folder);
       if (restarts) {
         await host.signalDaemon('SIGTERM');
@@ -148,12 +150,14 @@ export const labInstall: CommandSpec = {
 };
 
 /** The check of `shoal upgrade`. */
-async function checkHost({ clock, sleep, err }: CommandContext, host: Host): Promise<void> {
+async function checkHost({ clock, sleep, err }: CommandContext, host: Host, stateDirectory: string): Promise<void> {
   const client = createClient(`unix://${host.apiSocket}`);
   const runOnNode = (command: string, args: readonly string[]) => host.exec([command, ...args]);
   const check = await checkUpgrade({ client, clock, sleep, runOnNode }).finally(() => client.close());
   const override = `To upgrade ${host.name} anyway, leave out --restart, and run "shoal upgrade --force" there.`;
   if (check.obstacles.length > 0) throw upgradeRefusal(check, false, override);
+  await checkRulesBeforeUpgrade(stateDirectory, runOnNode);
+  await markRulesChecked(stateDirectory);
   err.write(describeCheck(check));
 }
 

@@ -1,4 +1,5 @@
 import { planMigration } from '../../migrations/plan-migration.js';
+import { forgetTaskPortMatch } from '../../migrations/task-port-match.js';
 import { managersBelow, shoalVersionOf, versionOfLevel } from '../../model/feature-level.js';
 import { abbreviatedList, nodeDisplayName } from '../../model/node/node-names.js';
 import type { Node, TransactionInit } from '../../model/types.js';
@@ -10,7 +11,8 @@ export const featureLevelController = (level: number): Controller => ({
   name: 'feature-level',
   concerns,
   plan(view, now): ControllerPlan {
-    if ((view.cluster()?.FeatureLevel ?? level) >= level) return { transactions: [] };
+    const time = new Date(now).toISOString();
+    if ((view.cluster()?.FeatureLevel ?? level) >= level) return { transactions: forgetTaskPortMatch(view, time) };
     const below = managersBelow(view.list('Node'), level);
     if (below.length > 0) {
       const older = below.filter((node) => shoalVersionOf(node) !== ''); // others have not reported yet
@@ -21,7 +23,7 @@ export const featureLevelController = (level: number): Controller => ({
     return {
       // A migration copies the state, and the runner discards this plan for as long as a manager is not connected.
       get transactions() {
-        transactions ??= [planMigration(view, new Date(now).toISOString(), level).transaction()];
+        transactions ??= [planMigration(view, time, level).transaction()];
         return transactions;
       },
       featureLevel: level,

@@ -4,8 +4,7 @@ import type { SwarmInfo } from '../../cli/system/swarm-info.js';
 import type { ServerVersion } from '../../cli/system/version.js';
 import type { EventPage } from '../../model/events/cluster-event.js';
 import { checkSettings, obstacle } from './check-settings.js';
-import type { CheckContext, CheckedCluster } from './inspect-nodes.js';
-import { listTables, ownRulesObstacle } from './own-rules.js';
+import { type CheckContext, type CheckedCluster, listTables } from './inspect-nodes.js';
 import { askDoctor, unknownSourcesIn } from './tunnel-sources.js';
 
 export interface UpgradeCheck {
@@ -36,7 +35,8 @@ export async function checkUpgrade(context: CheckContext): Promise<UpgradeCheck>
     if (Swarm.ControlAvailable) {
       const cluster = await context.client.get<CheckedCluster>('/shoal/upgrade');
       const old = oldNodes(cluster);
-      if (old.length > 0 || !isPrevious(running)) return found(old);
+      const isMigrated = cluster.Nodes.some(({ IsManager, Version }) => IsManager && Version && !isPrevious(Version));
+      if (old.length > 0 || isMigrated || !isPrevious(running)) return found(old);
       const { obstacles, changes } = await checkSettings(context, cluster);
       return found(obstacles, changes);
     }
@@ -62,12 +62,8 @@ function oldNodes({ Nodes }: CheckedCluster): string[] {
 
 /** A worker cannot ask for the cluster's settings, but its nftables chains show those that it follows. */
 async function checkWorker(context: CheckContext): Promise<string[]> {
-  const { runOnNode } = context;
-  const tables = runOnNode && (await listTables(runOnNode));
-  if (!tables) return [];
-  const firewall = await ownRulesObstacle(runOnNode, tables);
-  const tunnel = tables.includes('chain tunnel_input {') ? [] : unknownSourcesIn(await askDoctor(context));
-  return firewall ? [firewall, ...tunnel] : tunnel;
+  const tables = context.runOnNode && (await listTables(context.runOnNode));
+  return !tables || tables.includes('chain tunnel_input {') ? [] : unknownSourcesIn(await askDoctor(context));
 }
 
 /** `isInstalled`: the new files have replaced those of the running daemon. `override`: how to upgrade anyway. */

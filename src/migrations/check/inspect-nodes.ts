@@ -28,11 +28,13 @@ export interface NodeFacts {
 }
 
 /** Unlike `iptables-legacy -S`, these commands create no tables. */
-export const listUserRules =
-  "for c in iptables iptables-nft iptables-legacy ip6tables ip6tables-nft ip6tables-legacy; do $c-save; done 2>/dev/null | grep '^-A DOCKER-USER ' | sort -u";
+const listRules =
+  'for c in iptables iptables-nft iptables-legacy ip6tables ip6tables-nft ip6tables-legacy; do $c-save; done 2>/dev/null';
+export const listUserRules = `${listRules} | grep '^-A DOCKER-USER ' | sort -u`;
+const findTools = 'PATH=$PATH:/usr/sbin:/sbin';
 
 /** It never prints a proxy's URL, which may contain a password, and never fails, which would notify receivers. */
-const script = String.raw`PATH=$PATH:/usr/sbin:/sbin
+const script = String.raw`${findTools}
 ${listUserRules}
 iptables-save >/dev/null && echo rules=listed
 for file in $(grep -lszx daemon /proc/[0-9]*/cmdline); do
@@ -46,22 +48,32 @@ exit 0`;
 /** Those of the engine, and of 0.5.0. */
 const builtInRules = ['-A DOCKER-USER -j RETURN', '-A DOCKER-USER -m mark --mark 0x53000000/0xff000000 -j ACCEPT'];
 
+const ownRulesIn = (lines: readonly string[]): string[] => [
+  ...new Set(lines.filter((line) => line.startsWith('-A DOCKER-USER ') && !builtInRules.includes(line))),
+];
+
 function parseFacts(output: string): NodeFacts {
   const lines = output.split(/\r?\n/);
-  const rules = lines.filter((line) => line.startsWith('-A ') && !builtInRules.includes(line));
+  const rules = ownRulesIn(lines);
   return {
     userRules: rules.length > 0 || lines.includes('rules=listed') ? rules : undefined,
     hasProxy: lines.includes('proxy=yes') || (lines.includes('proxy=no') ? false : undefined),
   };
 }
 
-export async function inspectThisNode(runOnNode: RunOnNode): Promise<NodeFacts> {
-  return parseFacts((await runOnNode('sh', ['-c', script])).stdout);
+/** It needs no programs but a shell and iptables, so it also works in the daemon's own image. */
+export async function readOwnRules(runOnNode: RunOnNode): Promise<string[]> {
+  return ownRulesIn((await runOnNode('sh', ['-c', `${findTools}; ${listRules}`])).stdout.split('\n'));
+}
+
+/** Shoal's nftables table, and the names of all tables. '' if the node has no such table, as after a reboot. */
+export async function listTables(runOnNode: RunOnNode): Promise<string> {
+  return (await runOnNode('sh', ['-c', `${findTools}; nft --terse list table ip shoal && nft list tables`])).stdout;
 }
 
 /** By node ID. Nodes that are down, drained or paused, or that cannot run the job, are missing. */
 export async function inspectNodes(context: CheckContext, cluster: CheckedCluster): Promise<Map<string, NodeFacts>> {
-  const own = context.runOnNode && (await inspectThisNode(context.runOnNode));
+  const own = context.runOnNode && parseFacts((await context.runOnNode('sh', ['-c', script])).stdout);
   const facts = new Map(own && [[cluster.NodeID, own]]);
   const nodes = await context.client.get<{ ID: string; Spec: { Availability: string } }[]>('/nodes');
   const isActive = (id: string) => nodes.some(({ ID, Spec }) => ID === id && Spec.Availability === 'active');

@@ -15,7 +15,7 @@ const notesOfRemovedSettings: [FormerSettingName, string][] = [
   ],
   [
     'firewall-match',
-    "Firewall rules in DOCKER-USER now see the published port, not the task's. Check your own rules there.",
+    "On each upgraded node, firewall rules in DOCKER-USER see the published port, not the task's. Check your own rules there.",
   ],
   [
     'tunnel-sources',

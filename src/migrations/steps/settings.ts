@@ -1,15 +1,16 @@
-import { newestLevel, previousLevel, supportedLevelOf } from '../../model/feature-level.js';
+import { newestLevel } from '../../model/feature-level.js';
 import type { Cluster } from '../../model/types.js';
 import {
   chosenValueOf,
   type FormerSettingName,
   formerSettings,
   formerValueOf,
+  keptForPreviousNodes,
   removedSettings,
   versionOf,
 } from '../former-settings.js';
 import type { Migration } from '../migration.js';
-import { keptForPreviousNodes, previousNodesMatchTaskPort } from '../task-port-match.js';
+import { hasPreviousNodes, previousNodesMatchTaskPort } from '../task-port-match.js';
 
 const names = Object.keys(formerSettings) as FormerSettingName[];
 
@@ -23,8 +24,7 @@ export function adoptDefaults(migration: Migration, FeatureLevel: number): void 
   for (const name of removedSettings) delete Labels[formerSettings[name].label!];
   const matchesTaskPort =
     formerValueOf('firewall-match', cluster) === 'task-port' || previousNodesMatchTaskPort(cluster);
-  const hasPreviousNodes = [...migration.view.list('Node')].some((node) => supportedLevelOf(node) === previousLevel);
-  const Kept = matchesTaskPort && hasPreviousNodes ? [keptForPreviousNodes] : [];
+  const Kept = matchesTaskPort && hasPreviousNodes(migration.view) ? [keptForPreviousNodes] : [];
   const isMixed = FeatureLevel < newestLevel;
   migration.updateCluster({
     Spec: cluster.Spec && { ...cluster.Spec, Labels },

@@ -144,6 +144,7 @@ export class NetworkTable implements NetworkTopology {
       knownTunnelSubnets(one),
       clusterSetting(proxySubnetLabel, one),
       one?.NodeEncryption,
+      previousNodesMatchTaskPort(one),
     ];
     if (isDeepStrictEqual(settings(before), settings(after))) return;
     for (const node of this.view.list('Node')) this.setPeer(node.ID, node, changes);

@@ -319,7 +319,7 @@ async function inject(voice: Voice, strange: Voice, stranger: Namespace): Promis
   await stranger.ip('addr add 192.168.9.2/32 dev lo');
   await send('192.168.9.3', 4790, 4094, 'stranger');
   await send('192.168.9.2', 4790, 4094, 'forged');
-  await send('192.168.9.3', 4789, 4096, 'control');
+  await send('192.168.9.2', 4789, 4096, 'control'); // the tunnel accepts only the addresses of nodes
   let heard = '';
   for (let left = 50; left > 0 && !heard.includes('control'); left--) {
     await wait(100);

@@ -168,15 +168,20 @@ describe('the check before an upgrade', () => {
     }
   });
 
-  it('stops a worker for its own rules and its NAT only while it follows the old settings', async () => {
+  it('stops a worker for its NAT only while it follows the old setting', async () => {
     daemon.swarm.ControlAvailable = false;
-    daemon.outputs.own = `${ownRule}\n`;
     daemon.notes = [natNote];
     daemon.chains = 'table ip shoal {\n}';
-    assert.match(await obstacles(), /--dport 80.*--ctorigdstport.*w1 would be cut off/s);
-    daemon.chains += '\ntable ip docker-bridges';
-    assert.doesNotMatch(await obstacles(), /--dport 80/);
-    daemon.chains = 'table ip shoal {\n\tchain before_iptables {\n}\n\tchain tunnel_input {\n}\n}';
+    assert.match(await obstacles(), /^w1 would be cut off/);
+    daemon.chains = 'table ip shoal {\n\tchain tunnel_input {\n}\n}';
+    assert.equal(await obstacles(), '');
+  });
+
+  it('does not examine the settings again once another manager has migrated them', async () => {
+    daemon.keep('bind-mount-placement', 'db');
+    daemon.worker.IsManager = true;
+    assert.notEqual(await obstacles(), '');
+    daemon.worker.Version = '0.6.0';
     assert.equal(await obstacles(), '');
   });
 

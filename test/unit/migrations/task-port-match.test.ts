@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { planMigration } from '../../../src/migrations/plan-migration.js';
-import { previousNodesMatchTaskPort } from '../../../src/migrations/task-port-match.js';
+import { forgetTaskPortMatch, previousNodesMatchTaskPort } from '../../../src/migrations/task-port-match.js';
 import { buildLabels, newestLevel, previousLevel } from '../../../src/model/feature-level.js';
 import { LocalProposer } from '../../helpers/local-proposer.js';
 
@@ -24,6 +24,14 @@ describe('what the rules in DOCKER-USER match on nodes of the previous release',
     assert.ok(previousNodesMatchTaskPort(first.view.cluster()) && previousNodesMatchTaskPort(last.view.cluster()));
     assert.match(first.notes.join(), /firewall-match/);
     assert.deepEqual([last.notes, planMigration(first.view, first.time, previousLevel).operations], [[], []]);
+  });
+
+  it('is forgotten when the last such node is upgraded', () => {
+    const { last } = migrations('0.3', previousLevel);
+    assert.deepEqual(forgetTaskPortMatch(last.view, last.time), []);
+    last.apply([{ Action: 'observe', Node: { ID: 'worker', Description: { Engine: { Labels: buildLabels() } } } }]);
+    last.apply(forgetTaskPortMatch(last.view, last.time)[0]!.Operations!);
+    assert.equal(last.view.cluster()!.Defaults, undefined);
   });
 
   it('leaves no trace if it was the published port, or no such node is left', () => {
