@@ -39,10 +39,10 @@ describe('the production stack on three hosts, behind the real Traefik with its 
     await formCluster(lab(), 3);
     await nodesReady(host(1), 3);
     await owner.prepare(lab().hosts);
-    await owner.deploy(1);
+    await owner.deploy(0); // for its registry. Tasks that wait for version 1 would start from the local build, before it is pushed
     await owner.publish(1);
     await owner.deploy(1);
-    await sitesSettled(host(1), hasPublished(1)); // a task may have started from the image that was built on its host
+    await sitesSettled(host(1), hasPublished(1));
     await isWhole(host(1), 3);
     await sitesAnswer(lab(), lab().hosts, 1);
     await pause(nextPoll_ms); // all three proxies know of all tasks
