@@ -194,12 +194,12 @@ describe('the protection from docker system prune', function () {
     assert.equal(await inDatabase(worker(), 'cat /tables/file'), 'kept');
   });
 
-  it('leaves the volumes of tasks alone with shoal.volume.on-loss=start-empty', async () => {
+  it('also holds with shoal.volume.on-loss=start-empty', async () => {
     await run('swarm update --volume-on-loss=start-empty --confirm volume-on-loss');
-    await eventually(
-      async () => (await protectionOn(worker(), '--filter=volume=data')).length === 0,
-      'data is released',
-    );
+    await run(`node drain --keep-data ${worker().name}`);
+    await prune(worker(), 'engine');
+    await run(`node update --availability=active ${worker().name}`);
+    assert.equal(await inDatabase(worker(), 'cat /tables/file'), 'kept');
     await run('swarm update --volume-on-loss=wait');
   });
 
