@@ -10,7 +10,7 @@ import { createApiServer } from '../api/server.js';
 import * as features from '../features/daemon.js';
 import { createBackup } from '../manager/backup/create-backup.js';
 import { registryAuthOf } from '../manager/images/needed-images.js';
-import { checkRulesAtStart } from '../migrations/check/own-rules.js';
+import { checkOwnRules, markRulesChecked } from '../migrations/check/own-rules.js';
 import { systemClock } from '../model/async/clock.js';
 import { StallTolerantClock } from '../model/async/stall-tolerant-clock.js';
 import { installedBuild } from '../model/build.js';
@@ -134,7 +134,8 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
   hardenProcess(log, limitations);
   raisePriority(log, limitations);
   const lock = await lockStateDirectory(resolve(options.stateDirectory));
-  await checkRulesAtStart(resolve(options.stateDirectory));
+  await checkOwnRules(resolve(options.stateDirectory));
+  await markRulesChecked(resolve(options.stateDirectory));
   const stopping = stopSignal();
   handleUncaughtErrors(log, () => {
     log.once('finish', () => process.exit(1));

@@ -175,8 +175,7 @@ describe('the check before an upgrade, in a cluster of 0.5.0 with the defaults o
       assert.ok(refusal.includes(`-A ${oldRule}`), log);
       await assertClosed();
 
-      const match = /-m conntrack .*PUBLISHED_PORT/.exec(refusal)![0].replace('PUBLISHED_PORT', '8080');
-      const newRule = `DOCKER-USER -p tcp ${match} -j DROP`;
+      const newRule = /iptables -I (.*)/.exec(refusal)![1]!.replace('PUBLISHED_PORT', '8080');
       for (const host of [manager, worker]) await shell(host, `iptables -I ${newRule}`);
       await shell(worker, `iptables -D ${oldRule}`);
       await assertClosed(); // by the nftables rules that 0.5.0 has left

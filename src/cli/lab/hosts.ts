@@ -5,7 +5,7 @@ import type { Host } from '../../lab/hosts/host.js';
 import { installationVersion, parseInstallation } from '../../lab/hosts/installation.js';
 import { runInteractive } from '../../lab/run.js';
 import { checkUpgrade, describeCheck, upgradeRefusal } from '../../migrations/check/check-upgrade.js';
-import { checkRulesBeforeUpgrade, markRulesChecked } from '../../migrations/check/own-rules.js';
+import { checkOwnRules, markRulesChecked } from '../../migrations/check/own-rules.js';
 import { shoalVersion } from '../../model/version.js';
 import { createClient } from '../base/client/client.js';
 import type { CommandSpec } from '../base/command-line/command.js';
@@ -156,7 +156,7 @@ async function checkHost({ clock, sleep, err }: CommandContext, host: Host, stat
   const check = await checkUpgrade({ client, clock, sleep, runOnNode }).finally(() => client.close());
   const override = `To upgrade ${host.name} anyway, leave out --restart, and run "shoal upgrade --force" there.`;
   if (check.obstacles.length > 0) throw upgradeRefusal(check, false, override);
-  await checkRulesBeforeUpgrade(stateDirectory, runOnNode);
+  await checkOwnRules(stateDirectory, runOnNode);
   await markRulesChecked(stateDirectory);
   err.write(describeCheck(check));
 }

@@ -5,7 +5,7 @@ import {
   describeMigration,
   upgradeRefusal,
 } from '../../migrations/check/check-upgrade.js';
-import { checkRulesBeforeUpgrade, markRulesChecked } from '../../migrations/check/own-rules.js';
+import { checkOwnRules, markRulesChecked } from '../../migrations/check/own-rules.js';
 import { type Build, installedBuild } from '../../model/build.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { booleanFlag, type FlagValues, valueFlag } from '../base/command-line/flag.js';
@@ -110,7 +110,7 @@ export const upgrade: CommandSpec = {
       finish();
       throw unsafe;
     }
-    if (isNeeded) await checkRulesBeforeUpgrade(daemon.stateDirectory);
+    if (isNeeded) await checkOwnRules(daemon.stateDirectory);
     if (isNeeded && (unsafe || !isSilent)) context.err.write(describeCheck(safety));
     if (isCheck || !isNeeded || (problems.length > 0 && !isForced)) {
       finish();

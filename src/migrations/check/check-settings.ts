@@ -21,7 +21,7 @@ export interface FormerPlan {
 
 export const rewriteRules = "must match the published port, not a container's port or address";
 const addRules =
-  'For each such rule, add one for the published port ON EVERY NODE, and save it: only the node that a client connects to will check its rules. Then:';
+  'For each such rule, insert one (iptables -I) for the published port ON EVERY NODE, and save it: only the node that a client connects to will check its rules. Then:';
 export const removeRules = 'Afterwards, delete the old rules.';
 const checkProxy =
   'ACME servers, receivers, S3 repositories, registries and external CAs must be reachable through that proxy, or listed in NO_PROXY';

@@ -61,9 +61,10 @@ function parseFacts(output: string): NodeFacts {
   };
 }
 
-/** It needs no programs but a shell and iptables, so it also works in the daemon's own image. */
+/** It also works in the daemon's own image, whose base may have only a shell and iptables itself. */
 export async function readOwnRules(runOnNode: RunOnNode): Promise<string[]> {
-  return ownRulesIn((await runOnNode('sh', ['-c', `${findTools}; ${listRules}`])).stdout.split('\n'));
+  const command = `${findTools}; ${listRules}; iptables-nft -S DOCKER-USER; ip6tables-nft -S DOCKER-USER`;
+  return ownRulesIn((await runOnNode('sh', ['-c', command])).stdout.split('\n'));
 }
 
 /** Shoal's nftables table, and the names of all tables. '' if the node has no such table, as after a reboot. */

@@ -16,37 +16,26 @@ export async function markRulesChecked(stateDirectory: string): Promise<void> {
   await writeFile(checkedFile(stateDirectory), '', { mode: 0o600 }).catch(() => {});
 }
 
-/** Before a running daemon is replaced. Throws `failed-precondition` if that could open a port. */
-export async function checkRulesBeforeUpgrade(stateDirectory: string, runOnNode: RunOnNode = tryRun): Promise<void> {
-  if (existsSync(checkedFile(stateDirectory))) return;
-  const tables = await listTables(runOnNode);
-  if (tables === '' || seesPublishedPort(tables)) return; // without its table, a running daemon forwards nothing
-  refuseRules(await readOwnRules(runOnNode), stateDirectory, 'repeat the upgrade');
-}
-
-/** For a daemon that may have replaced an earlier one unchecked, as in a new container or at a reboot. Throws as `checkRulesBeforeUpgrade` does. */
-export async function checkRulesAtStart(stateDirectory: string): Promise<void> {
-  if (existsSync(checkedFile(stateDirectory))) return;
+/**
+ * Before this version replaces an earlier daemon, and at each start, since it may have done so unchecked: in a new container, or at a reboot. Throws
+ * `failed-precondition` if that could open a port.
+ */
+export async function checkOwnRules(stateDirectory: string, runOnNode: RunOnNode = tryRun): Promise<void> {
   const isMember = existsSync(join(stateDirectory, 'node.json'));
-  if (isMember && !seesPublishedPort(await listTables(tryRun)))
-    refuseRules(await readOwnRules(tryRun), stateDirectory, 'start the daemon again');
-  await markRulesChecked(stateDirectory);
-}
-
-/** Beside an engine with its own table, the chain is missing whatever the setting, and nothing changes. */
-const seesPublishedPort = (tables: string): boolean =>
-  tables.includes('chain before_iptables {') || tables.includes('table ip docker-bridges');
-
-function refuseRules(rules: readonly string[], stateDirectory: string, lastStep: string): void {
+  if (!isMember || existsSync(checkedFile(stateDirectory))) return;
+  const tables = await listTables(runOnNode);
+  // Beside an engine with its own table, the chain is missing whatever the setting, and nothing changes.
+  if (tables.includes('chain before_iptables {') || tables.includes('table ip docker-bridges')) return;
+  const rules = await readOwnRules(runOnNode);
   if (rules.length === 0) return;
   const message = obstacle(
     `this node was not upgraded: its own firewall rules in DOCKER-USER ${rewriteRules}, or they would no longer protect it.`,
     ...rules,
-    'For each rule that does not, add one ON EVERY NODE, and save it. Both versions obey a rule that has this in place of --dport and -d:',
-    '-m conntrack --ctdir ORIGINAL --ctorigdstport PUBLISHED_PORT',
-    `Then confirm that the rules are right, and ${lastStep}:`,
+    "For each rule in DOCKER-USER that names a container's port or address, insert one like this ON EVERY NODE, and save it. Both versions obey it:",
+    'iptables -I DOCKER-USER -p tcp -m conntrack --ctdir ORIGINAL --ctorigdstport PUBLISHED_PORT -j DROP',
+    'When the rules are right, confirm that on this node only. The new daemon does not start without it:',
     `$ touch ${quoteShellWord(checkedFile(stateDirectory))}`,
-    removeRules,
+    `Then repeat the upgrade, or start the daemon. ${removeRules}`,
   );
   throw new ShoalError('failed-precondition', message);
 }

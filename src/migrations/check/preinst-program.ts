@@ -6,7 +6,7 @@ import { tryRun } from '../../lab/run.js';
 import { systemClock } from '../../model/async/clock.js';
 import { messageOf } from '../../model/errors.js';
 import { checkUpgrade, describeCheck, upgradeRefusal } from './check-upgrade.js';
-import { checkRulesBeforeUpgrade } from './own-rules.js';
+import { checkOwnRules } from './own-rules.js';
 
 const [host = '', ...flags] = process.argv.slice(2);
 const isForced = flags.includes('--force');
@@ -23,7 +23,7 @@ async function main(): Promise<void> {
     if (!isForced) throw new Error(`${messageOf(thrown).trim()}\n${override}`);
     process.stderr.write(`shoal: ${messageOf(thrown).trim()}\n`);
   }
-  await checkRulesBeforeUpgrade('/var/lib/shoal');
+  await checkOwnRules('/var/lib/shoal');
 }
 
 main()

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { checkRulesBeforeUpgrade, markRulesChecked } from '../../../src/migrations/check/own-rules.js';
+import { checkOwnRules, markRulesChecked } from '../../../src/migrations/check/own-rules.js';
 
 describe("the check of a node's own firewall rules", () => {
   const builtIn = '-A FORWARD -j DOCKER-USER\n-A DOCKER-USER -j RETURN\n';
@@ -11,10 +11,11 @@ describe("the check of a node's own firewall rules", () => {
   let directory: string;
   beforeEach(() => {
     directory = mkdtempSync(join(tmpdir(), 'shoal-own-rules-'));
+    writeFileSync(join(directory, 'node.json'), '{}');
   });
   afterEach(() => rmSync(directory, { recursive: true }));
   const check = (tables: string, rules: string) =>
-    checkRulesBeforeUpgrade(directory, async (_, args) => ({ stdout: args[1]!.includes('nft --') ? tables : rules }));
+    checkOwnRules(directory, async (_, args) => ({ stdout: args[1]!.includes('nft --') ? tables : rules }));
 
   it("refuses while they see the task's port, until the owner confirms them", async () => {
     await assert.rejects(check(oldTable, own), /--dport 80.*--ctorigdstport.*\$ touch \S+firewall-checked/s);
@@ -22,13 +23,14 @@ describe("the check of a node's own firewall rules", () => {
     await check(oldTable, own);
   });
 
-  it('passes without such rules, or if what they see does not change', async () => {
+  it("refuses if the node has lost Shoal's table, which alone shows what they see", () =>
+    assert.rejects(check('', own), /--dport 80/));
+
+  it('passes without such rules, if what they see does not change, or outside a cluster', async () => {
     await check(oldTable, builtIn);
-    for (const tables of [
-      '',
-      `${oldTable}\ntable ip docker-bridges`,
-      'table ip shoal {\n\tchain before_iptables {\n}\n}',
-    ])
-      await check(tables, own);
+    await check(`${oldTable}\ntable ip docker-bridges`, own);
+    await check('table ip shoal {\n\tchain before_iptables {\n}\n}', own);
+    rmSync(join(directory, 'node.json'));
+    await check('', own);
   });
 });
