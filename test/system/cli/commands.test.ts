@@ -541,7 +541,7 @@ describe('during an upgrade', () => {
     ] as const) {
       const daemon = await daemonWith([...nodes]);
       const { out } = await cli(daemon, ['node', 'ls']);
-      assert.equal(/SHOAL VERSION\n.* 0\.2\.0\n.* before 0\.2\.0\n/.test(out), isShown, out);
+      assert.equal(/SHOAL VERSION\n.* 0\.2\.0\n.* unknown\n/.test(out), isShown, out);
       await daemon.close();
     }
   });
