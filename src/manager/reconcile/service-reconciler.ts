@@ -235,10 +235,13 @@ export class ServiceReconciler {
   /** Gives the slot's live tasks the ports of the service's HTTP routes. */
   updateHttpPorts({ live }: Slot): void {
     for (const task of live) {
-      if (this.isNew(task)) continue;
-      const change = changedHttpPorts(task, this.httpPorts, () => this.specMatch.hasPresentSpec(task));
+      const change = this.isNew(task) ? undefined : this.httpPortsChangeOf(task);
       if (change !== undefined) this.plan.changeTask(task, change);
     }
+  }
+
+  httpPortsChangeOf(task: Task): Pick<Task, 'Http'> | undefined {
+    return changedHttpPorts(task, this.httpPorts, () => this.specMatch.hasPresentSpec(task));
   }
 
   /** Those of the newest task of that spec; undefined if it has none. */

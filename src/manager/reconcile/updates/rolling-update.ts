@@ -40,7 +40,14 @@ export function isSuccessor(task: Task): boolean {
 /** Whether the task belongs to the present update. Only such tasks count for progress and failures. */
 export function isUpdateTask(reconciler: ServiceReconciler, task: Task): boolean {
   if (lacksHttpPort(task)) return false; // it is replaced by a task of the same version
-  return task.SpecVersion === reconciler.service.SpecVersion && (isSuccessor(task) || task.IsTrial);
+  if (!isSuccessor(task) && !task.IsTrial) return false;
+  const { service, specMatch } = reconciler;
+  if (task.SpecVersion === service.SpecVersion) return true;
+  // A change that replaces no task raises the version, and the update goes on.
+  const since = parseTime(service.UpdateStatus?.StartedAt) ?? Number.POSITIVE_INFINITY;
+  return (
+    service.UpdateStatus?.State === 'updating' && parseTime(task.CreatedAt)! >= since && specMatch.hasPresentSpec(task)
+  );
 }
 
 /** Starts the update that a service was given while it was idle, now that it gets tasks. False if this plan has no room for that. */
@@ -232,7 +239,9 @@ function measureProgress(
       parseTime(attempt.Status?.ReadyAt ?? attempt.Status?.RunningAt) ??
       parseTime(attempt.Status?.Timestamp) ??
       reconciler.now;
-    const runningAt = Math.max(stamped, parseTime(attempt.UpdatedAt) ?? 0); // not before it was released, whatever the node's clock said
+    // Not before it was released, whatever the node's clock said, nor before it got HTTP ports that its node may turn out to lack.
+    const changedAt = reconciler.httpPortsChangeOf(attempt) ? reconciler.now : (parseTime(attempt.UpdatedAt) ?? 0);
+    const runningAt = Math.max(stamped, changedAt);
     if (isInTheFuture(runningAt, reconciler.now)) continue; // its clock was wrong, so how long it has run is unknown
     if (runningAt + policy.delay_ms > reconciler.now) {
       inProgress++;

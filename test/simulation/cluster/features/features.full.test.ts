@@ -12,7 +12,7 @@ describe('services with random combinations of all features', function () {
       'repeated',
     ]));
 
-  it("keep the guide's promises with a seed that once failed", () => simulateEach('features', [555000004]));
+  it("keep the guide's promises with a seed that once failed", () => simulateEach('features', [19, 555000004]));
 
   it('complete the update of a global service during which a node joins', () => simulateEach('features', [2]));
 

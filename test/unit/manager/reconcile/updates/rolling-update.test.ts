@@ -109,6 +109,22 @@ describe('a rolling update', () => {
     assert.deepEqual(world.reconcile().transactions, []);
   });
 
+  for (const [what, Labels, rest_ms] of [
+    ['another label', { note: 'new' }, 1000],
+    ['a route, which is monitored too', { 'shoal.http.host': 'web.test', 'shoal.http.port': '80' }, 5000],
+  ] as const)
+    it(`goes on monitoring its tasks when the service gets ${what}`, () => {
+      running(3);
+      world.setImage('web', 'web:2');
+      world.settleNow();
+      world.advanceClock(4000);
+      const service = world.service('web');
+      world.commit([{ Action: 'update', Service: { ...service, Spec: { ...service.Spec!, Labels } } }]);
+      world.settleNow();
+      assert.equal(status()?.State, 'updating');
+      assert.equal(world.reconcile().wakeAt, world.now + rest_ms);
+    });
+
   it('keeps replicas where they were spread', () => {
     running(6);
     const before = [...world.countByNode(world.running('web'))].sort();
