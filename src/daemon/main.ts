@@ -10,7 +10,7 @@ import { createApiServer } from '../api/server.js';
 import * as features from '../features/daemon.js';
 import { createBackup } from '../manager/backup/create-backup.js';
 import { registryAuthOf } from '../manager/images/needed-images.js';
-import { checkOwnRules, markRulesChecked } from '../migrations/check/own-rules.js';
+import { checkRulesAtStart } from '../migrations/check/check-at-start.js';
 import { systemClock } from '../model/async/clock.js';
 import { StallTolerantClock } from '../model/async/stall-tolerant-clock.js';
 import { installedBuild } from '../model/build.js';
@@ -134,8 +134,7 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
   hardenProcess(log, limitations);
   raisePriority(log, limitations);
   const lock = await lockStateDirectory(resolve(options.stateDirectory));
-  await checkOwnRules(resolve(options.stateDirectory));
-  await markRulesChecked(resolve(options.stateDirectory));
+  const rulesCheck = await checkRulesAtStart(resolve(options.stateDirectory));
   const stopping = stopSignal();
   handleUncaughtErrors(log, () => {
     log.once('finish', () => process.exit(1));
@@ -216,6 +215,7 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
         },
         hostname: options.hostname || hostname(),
         labels: options.labels,
+        rulesCheck,
         genericResources: options.genericResources,
         publishAddress: options.publishAddress,
         apiPorts: [...hosts, monitoringAddress, dashboard].flatMap((one) => (one && 'port' in one ? one.port : [])),
@@ -276,7 +276,7 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
     notifyReady(log);
     void logEngineVersion(engine, engineSocket(), log);
     await started;
-    const signal = await stopping;
+    const signal = await Promise.race([stopping, rulesCheck?.refused ?? stopping]);
     log.info('stopping', { signal });
   } finally {
     const shutsDown = await isMachineStopping();

@@ -122,7 +122,9 @@ export class NodeWorker {
           }
           this.#assign(assignments);
         },
-        onRoutes: (routes) => this.#dataPlaneSync.receive(routes),
+        onRoutes: (routes) => {
+          if (options.rulesCheck?.admits(routes, () => this.#reportNode()) ?? true) this.#dataPlaneSync.receive(routes);
+        },
         onMessage: (message) => {
           if (message.ManagerOutage) this.#sessionChanged(false, message.ManagerOutage.Reason);
           for (const feature of this.#agent.features) feature.receive?.(message);
@@ -267,13 +269,14 @@ export class NodeWorker {
     const { Engine, Resources } = description;
     const { genericResources: own, encryption, kernel, noTunnelReason, node, publishAddress = '' } = this.#options;
     const PublishesElsewhere = !['', '0.0.0.0', '::', node.localDataPathAddress].includes(publishAddress);
+    const labels = { ...this.#options.labels, ...this.#options.rulesCheck?.labels() };
     const http = this.#options.httpEntrance?.state ?? null;
     const kinds = new Set(own.map(resourceKind));
     const others = (Resources?.GenericResources ?? []).filter((resource) => !kinds.has(resourceKind(resource)));
     return {
       ...description,
       Resources: Resources && { ...Resources, GenericResources: [...others, ...own] },
-      Engine: Engine && { ...Engine, Labels: { ...Engine.Labels, ...this.#options.labels } },
+      Engine: Engine && { ...Engine, Labels: { ...Engine.Labels, ...labels } },
       TLSInfo: this.#options.tlsInfo(),
       Encryption:
         'epoch' in encryption

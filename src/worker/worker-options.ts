@@ -1,3 +1,4 @@
+import type { PendingRulesCheck } from '../migrations/check/check-at-start.js';
 import type { Runtime } from '../model/runtime.js';
 import type { DispatcherClient, GenericResource, NodeRole, TLSInfo } from '../model/types.js';
 import type { DataPlane } from '../network/data-plane.js';
@@ -49,6 +50,7 @@ export interface NodeWorkerOptions
   };
   /** Added to the engine's labels. */
   labels: Readonly<Record<string, string>>;
+  rulesCheck?: PendingRulesCheck | undefined;
   /** Override the engine's resources of the same kind. */
   genericResources: readonly GenericResource[];
   /** host:port of previously known managers; at least one. */

@@ -4,7 +4,7 @@ import type { Host } from '../../src/lab/hosts/host.js';
 import { daemonVersion } from '../../src/lab/http.js';
 import type { Lab } from '../../src/lab/lab.js';
 import { listUserRules } from '../../src/migrations/check/inspect-nodes.js';
-import { newestLevel } from '../../src/model/feature-level.js';
+import { newestLevel, previousLevel } from '../../src/model/feature-level.js';
 import { packageRoot } from '../../src/model/package-root.js';
 import { eventually } from '../helpers/eventually.js';
 import { api, getFromClient, relaxedHeartbeat, shoal, useTestLab } from '../helpers/lab.js';
@@ -168,14 +168,28 @@ describe('the check before an upgrade, in a cluster of 0.5.0 with the defaults o
       await assertClosed();
     });
 
+    it('stops on that worker after a reboot, when only the manager can tell what the rule has matched', async () => {
+      await worker.signalDaemon('SIGTERM');
+      await shell(worker, 'nft delete table ip shoal');
+      await worker.install(packageRoot());
+      await worker.startDaemon().catch(() => {}); // it may stop before its start is seen
+      await eventually(async () => ((await worker.isDaemonUp()) ? 'it still runs' : undefined));
+      assert.match(readFileSync(worker.daemonLog, 'utf8'), /this node was not upgraded/);
+      await assertClosed();
+      await replaceDaemon(worker, installation);
+      await workerIsReady();
+      await assertClosed();
+    });
+
     it('does not start on that worker until its advice is followed, and the port stays closed', async () => {
       await assert.rejects(replaceDaemon(worker, packageRoot()));
       const log = readFileSync(worker.daemonLog, 'utf8');
-      const refusal = log.slice(log.indexOf('this node was not upgraded'));
+      const refusal = log.slice(log.lastIndexOf('this node was not upgraded'));
       assert.ok(refusal.includes(`-A ${oldRule}`), log);
       await assertClosed();
 
-      const newRule = /iptables -I (.*)/.exec(refusal)![1]!.replace('PUBLISHED_PORT', '8080');
+      const match = /-m conntrack .*PUBLISHED_PORT/.exec(refusal)![0].replace('PUBLISHED_PORT', '8080');
+      const newRule = oldRule.replace('--dport 80', match);
       for (const host of [manager, worker]) await shell(host, `iptables -I ${newRule}`);
       await shell(worker, `iptables -D ${oldRule}`);
       await assertClosed(); // by the nftables rules that 0.5.0 has left
@@ -185,6 +199,23 @@ describe('the check before an upgrade, in a cluster of 0.5.0 with the defaults o
       await assertClosed();
       await shell(manager, `iptables -D ${newRule}`);
       await eventually(async () => ((await isServed(manager)) ? undefined : 'the manager does not serve'));
+    });
+
+    it('starts unconfirmed after a reboot, if the manager says that its rules match the published port', async () => {
+      await worker.signalDaemon('SIGTERM');
+      const checkedFile = commandsIn(readFileSync(worker.daemonLog, 'utf8'))
+        .find((one) => one.startsWith('touch '))!
+        .slice(6);
+      await shell(worker, `rm ${checkedFile}; nft delete table ip shoal`);
+      await worker.startDaemon();
+      await workerIsReady();
+      const levels = () =>
+        shell(manager, 'shoal node ls -q | xargs shoal node inspect -f "{{json .Description.Engine.Labels}}"');
+      await eventually(async () =>
+        (await levels()).includes(`"${previousLevel}"`) ? 'a node is held back' : undefined,
+      );
+      await shell(worker, `test -e ${checkedFile}`);
+      assert.equal(await isServed(worker), false);
     });
   });
 

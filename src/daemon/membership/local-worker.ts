@@ -79,7 +79,7 @@ export interface WorkerDependencies
   extends Runtime,
     Pick<NodeHost, 'backUpState' | 'isInRegistry'>,
     Pick<NodeUsageOptions, 'usageFromEngine'>,
-    Pick<NodeWorkerOptions, 'sockets' | 'disks' | 'portProbe'> {
+    Pick<NodeWorkerOptions, 'sockets' | 'disks' | 'portProbe' | 'rulesCheck'> {
   engine: Engine;
   /** See NodeHost. */
   engineAccess?: EngineAccess | undefined;
@@ -268,6 +268,7 @@ export function startLocalWorker(
       localDataPathAddress: local.dataPathAddress,
     },
     labels: { ...labels, ...buildLabels() },
+    rulesCheck: parts.rulesCheck,
     genericResources,
     managers: state.managers,
     connect: (manager) =>

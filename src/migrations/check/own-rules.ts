@@ -10,32 +10,41 @@ import { obstacle, removeRules, rewriteRules } from './check-settings.js';
 import { listTables, type RunOnNode, readOwnRules } from './inspect-nodes.js';
 
 const checkedFile = (stateDirectory: string): string => join(stateDirectory, 'firewall-checked');
+export const isMember = (stateDirectory: string): boolean => existsSync(join(stateDirectory, 'node.json'));
 
 /** Ends the checks of this node. A full disk must not stop its daemon, or its upgrade. */
 export async function markRulesChecked(stateDirectory: string): Promise<void> {
-  await writeFile(checkedFile(stateDirectory), '', { mode: 0o600 }).catch(() => {});
+  await writeFile(checkedFile(stateDirectory), '', { mode: 0o600, flag: 'wx' }).catch(() => {});
 }
 
-/**
- * Before this version replaces an earlier daemon, and at each start, since it may have done so unchecked: in a new container, or at a reboot. Throws
- * `failed-precondition` if that could open a port.
- */
-export async function checkOwnRules(stateDirectory: string, runOnNode: RunOnNode = tryRun): Promise<void> {
-  const isMember = existsSync(join(stateDirectory, 'node.json'));
-  if (!isMember || existsSync(checkedFile(stateDirectory))) return;
+export interface RulesAtRisk {
+  refusal: ShoalError;
+  /** False: the node has no nftables table of Shoal, which would show what the rules match. */
+  isCertain: boolean;
+}
+
+/** Undefined if this version cannot open a port that the node's rules protect, or the owner has confirmed them. */
+export async function findRulesAtRisk(stateDirectory: string, runOnNode: RunOnNode): Promise<RulesAtRisk | undefined> {
+  if (existsSync(checkedFile(stateDirectory))) return undefined;
+  const rules = await readOwnRules(runOnNode);
+  if (rules.length === 0) return undefined;
   const tables = await listTables(runOnNode);
   // Beside an engine with its own table, the chain is missing whatever the setting, and nothing changes.
-  if (tables.includes('chain before_iptables {') || tables.includes('table ip docker-bridges')) return;
-  const rules = await readOwnRules(runOnNode);
-  if (rules.length === 0) return;
+  if (tables.includes('chain before_iptables {') || tables.includes('table ip docker-bridges')) return undefined;
   const message = obstacle(
     `this node was not upgraded: its own firewall rules in DOCKER-USER ${rewriteRules}, or they would no longer protect it.`,
     ...rules,
-    "For each rule in DOCKER-USER that names a container's port or address, insert one like this ON EVERY NODE, and save it. Both versions obey it:",
-    'iptables -I DOCKER-USER -p tcp -m conntrack --ctdir ORIGINAL --ctorigdstport PUBLISHED_PORT -j DROP',
+    "Copy each rule that names a container's port or address, with the same source, target and order, ON EVERY NODE, and save it. In the copy, replace --dport and -d with this match, which both versions obey:",
+    '-m conntrack --ctdir ORIGINAL --ctorigdstport PUBLISHED_PORT',
     'When the rules are right, confirm that on this node only. The new daemon does not start without it:',
     `$ touch ${quoteShellWord(checkedFile(stateDirectory))}`,
     `Then repeat the upgrade, or start the daemon. ${removeRules}`,
   );
-  throw new ShoalError('failed-precondition', message);
+  return { refusal: new ShoalError('failed-precondition', message), isCertain: tables !== '' };
+}
+
+/** Before this version replaces a running daemon, which serves on after a refusal. Throws `failed-precondition` if that could open a port. */
+export async function checkOwnRules(stateDirectory: string, runOnNode: RunOnNode = tryRun): Promise<void> {
+  const risk = isMember(stateDirectory) && (await findRulesAtRisk(stateDirectory, runOnNode));
+  if (risk) throw risk.refusal;
 }

@@ -250,7 +250,7 @@ export function peerOf(
     EncryptionEpoch,
     TunnelSubnets: knownTunnelSubnets(cluster),
     OtherAddresses,
-    // Only nodes of the previous release read these two.
+    // These two are for nodes of the previous release, and for the check of one that is upgraded.
     FirewallMatchesPublishedPort: !previousNodesMatchTaskPort(cluster),
     AcceptsOnlyNodes: true,
     ...(cluster?.NodeEncryption && {

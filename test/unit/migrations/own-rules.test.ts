@@ -2,7 +2,10 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { checkRulesAtStart } from '../../../src/migrations/check/check-at-start.js';
 import { checkOwnRules, markRulesChecked } from '../../../src/migrations/check/own-rules.js';
+import { complete } from '../../../src/model/encoding/codec.js';
+import { levelLabel, previousLevel } from '../../../src/model/feature-level.js';
 
 describe("the check of a node's own firewall rules", () => {
   const builtIn = '-A FORWARD -j DOCKER-USER\n-A DOCKER-USER -j RETURN\n';
@@ -14,8 +17,10 @@ describe("the check of a node's own firewall rules", () => {
     writeFileSync(join(directory, 'node.json'), '{}');
   });
   afterEach(() => rmSync(directory, { recursive: true }));
-  const check = (tables: string, rules: string) =>
-    checkOwnRules(directory, async (_, args) => ({ stdout: args[1]!.includes('nft --') ? tables : rules }));
+  const node = (tables: string, rules: string) => async (_: string, args: readonly string[]) => ({
+    stdout: args[1]!.includes('nft --') ? tables : rules,
+  });
+  const check = (tables: string, rules: string) => checkOwnRules(directory, node(tables, rules));
 
   it("refuses while they see the task's port, until the owner confirms them", async () => {
     await assert.rejects(check(oldTable, own), /--dport 80.*--ctorigdstport.*\$ touch \S+firewall-checked/s);
@@ -32,5 +37,29 @@ describe("the check of a node's own firewall rules", () => {
     await check('table ip shoal {\n\tchain before_iptables {\n}\n}', own);
     rmSync(join(directory, 'node.json'));
     await check('', own);
+  });
+
+  describe("at a daemon's start", () => {
+    const routes = (FirewallMatchesPublishedPort?: boolean) =>
+      complete('Routes', { Peers: [{ FirewallMatchesPublishedPort }] });
+
+    it("refuses at once if Shoal's table shows that they see the task's port", () =>
+      assert.rejects(checkRulesAtStart(directory, node(oldTable, own)), /--dport 80/));
+
+    it('counts as a previous node after a reboot, until a manager says that they see the published port', async () => {
+      const pending = (await checkRulesAtStart(directory, node('', own)))!;
+      assert.equal(pending.labels()[levelLabel], String(previousLevel));
+      let passes = 0;
+      for (const matches of [true, false]) assert.ok(pending.admits(routes(matches), () => passes++));
+      assert.deepEqual([passes, pending.labels()], [1, {}]);
+    });
+
+    for (const when of ['after a reboot', 'when it joins'])
+      it(`applies no routes ${when}, if a manager says that they see the task's port`, async () => {
+        if (when === 'when it joins') rmSync(join(directory, 'node.json'));
+        const pending = (await checkRulesAtStart(directory, node('', own)))!;
+        for (const matches of [undefined, true]) assert.ok(!pending.admits(routes(matches), assert.fail));
+        await assert.rejects(pending.refused, /--dport 80/);
+      });
   });
 });
