@@ -111,7 +111,7 @@ export class GroupPlacement implements GroupState {
     const picker = this.#picker(free.length);
     for (const request of free) {
       // Replicas that share their volumes follow the first one.
-      const only = this.#group.volumes?.sharesVolumes ? this.#onlyNodes(request) : undefined;
+      const only = this.#onlyNodes(request);
       const chosen = only === undefined ? picker.next(this.#preferredNode(request)) : this.#bestOf(only, request);
       this.#placeTask(request, chosen, placement);
     }

@@ -8,8 +8,8 @@ import type { Candidate, NodePool } from './nodes.js';
 export interface VolumeRequirements {
   serviceName: string;
   volumes: readonly string[];
-  /** Whether a new replica goes where the volumes of the others are. */
-  sharesVolumes: boolean;
+  /** Whether a new replica goes where the others have this volume. */
+  isShared(volume: string): boolean;
   /** Whether that service's volume of this name is other data, such as the same host path on a node that constraints have given it. */
   isKeptApart?(volume: string, serviceName: string): boolean;
   displayName?(volume: string): string;
@@ -110,7 +110,8 @@ export class VolumeLocations {
    * other replicas.
    */
   #otherCopies(volume: string, requirements: VolumeRequirements, nodePool: NodePool): VolumeCopy[] {
-    const { serviceName, sharesVolumes, isKeptApart } = requirements;
+    const { serviceName, isKeptApart } = requirements;
+    const isShared = requirements.isShared(volume);
     const others: VolumeCopy[] = [];
     const siblings: VolumeCopy[] = [];
     const isTemplate = volume.includes('{{'); // which names another volume in each service
@@ -119,13 +120,13 @@ export class VolumeLocations {
       if (name === serviceName || isTemplate || isKeptApart?.(volume, name)) continue;
       for (const copy of copies.values()) if (nodeOf(copy, nodePool) !== undefined) others.push(copy);
     }
-    if (others.length === 0 && !sharesVolumes) return [];
+    if (others.length === 0 && !isShared) return [];
     for (const copy of services?.get(serviceName)?.values() ?? [])
       if (nodeOf(copy, nodePool) !== undefined) siblings.push(copy);
     const there = new Set(others.map((copy) => nodeOf(copy, nodePool)));
     const isApart = siblings.some((copy) => copy.data !== undefined && !there.has(nodeOf(copy, nodePool)));
     if (others.length > 0 && !isApart) return others;
-    return sharesVolumes ? siblings : [];
+    return isShared ? siblings : [];
   }
 
   /** The nodes with a volume that is no replica's: one that was filled by hand, or that a machine had before it joined. */
@@ -136,7 +137,7 @@ export class VolumeLocations {
       if (name !== requirements.serviceName && volume.includes('.Service.')) continue;
       for (const copy of copies.values()) nodes.delete(nodeOf(copy, nodePool)!);
     }
-    if (requirements.sharesVolumes) return [...nodes];
+    if (requirements.isShared(volume)) return [...nodes];
     // Each copy is for one replica: the others do not wait with it for a node that is down.
     const { serviceName } = requirements;
     const claims = this.#claims.getOrInsertComputed(`${volume}/${serviceName}`, () => new Set<number>());

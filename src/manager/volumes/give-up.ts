@@ -51,7 +51,9 @@ export function giveUpVolumes(view: View, service: Service, now_ms: number): Ope
       if (own !== undefined) givenUp.add(own);
       for (const data of current.values()) {
         const isSameCopy = data.source === source && (own === undefined || data.nodeID === own.nodeID);
-        if (isSameCopy && data.replica.serviceName !== serviceName && !isInUse(view, data)) givenUp.add(data);
+        // A replica that was scaled away would draw the others back to the volume that it shared with them.
+        const isShared = data.replica.serviceName !== serviceName || (own && !source.includes('.Task.'));
+        if (isSameCopy && isShared && !isInUse(view, data)) givenUp.add(data);
       }
     }
   }

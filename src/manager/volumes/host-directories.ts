@@ -156,13 +156,17 @@ export function specsByPath(view: View) {
 export const usesDirectory = ({ Spec }: Task, directory: string): boolean =>
   hostMountsOf(Spec).some(({ path }) => isPathWithin(path, directory) || isPathWithin(directory, path));
 
-/** Whether a new replica joins the others in the directory, as under Docker Compose. Not where the spec keeps replicas apart. */
-export function replicasShare({ TaskTemplate, EndpointSpec }: ServiceSpec, path: string): boolean {
+/** Whether the spec limits the replicas on a node, by a number or by a port. */
+export function keepsReplicasApart({ TaskTemplate, EndpointSpec }: ServiceSpec): boolean {
   const hasHostPort = EndpointSpec?.Ports.some(
     ({ PublishMode, PublishedPort }) => PublishMode === 'host' && PublishedPort,
   );
-  return !isTemplatedPath(path) && !TaskTemplate?.Placement?.MaxReplicas && !hasHostPort;
+  return Boolean(TaskTemplate?.Placement?.MaxReplicas || hasHostPort);
 }
+
+/** Whether a new replica joins the others in the directory, as under Docker Compose. */
+export const replicasShare = (spec: ServiceSpec, path: string): boolean =>
+  !isTemplatedPath(path) && !keepsReplicasApart(spec);
 
 /** Whether all replicas are meant to have the directory on one node. */
 export const usesOneCopy = (spec: ServiceSpec, path: string): boolean =>

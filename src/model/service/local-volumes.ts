@@ -6,11 +6,12 @@ import { isNamedVolume, requestedStorageOf } from '../volume/storage.js';
 
 /**
  * `keep`: a replica stays on the node that has its data; one that is new starts anywhere, with volumes of its own. `shared`: a new one goes where the
- * volumes of the others are. `ignore`: tasks start on any node, with empty volumes where those do not exist.
+ * volumes of the others are. `ignore`: tasks start on any node, with empty volumes where those do not exist. Without the label, the replicas of a
+ * project share their named volumes (manager/reconcile/placement/volumes.ts).
  */
 export const volumePlacementLabel = labelRow('shoal.volume.placement', oneOf('keep', 'shared', 'ignore'), {
   flag: 'volume-placement',
-  help: 'Placement of tasks with local volumes: "keep" runs each replica on the node with its data, "shared" also puts new replicas there, "ignore" uses any node',
+  help: 'Placement of tasks with local volumes: "keep" runs each replica on the node with its data, "shared" also puts new replicas there (as in a project without this label), "ignore" uses any node',
   default: 'keep',
   guide: 'volumes.md',
 });

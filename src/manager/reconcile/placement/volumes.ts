@@ -2,9 +2,9 @@ import * as features from '../../../features/planning.js';
 import { nodesSatisfying } from '../../../model/node/constraints.js';
 import { abbreviatedNodeList } from '../../../model/node/node-names.js';
 import { explained, reason } from '../../../model/reasons/reasons.js';
-import { volumePlacementOf } from '../../../model/service/local-volumes.js';
+import { volumePlacementLabel, volumePlacementOf } from '../../../model/service/local-volumes.js';
 import { runsWithoutData } from '../../../model/task/one-off.js';
-import type { Mount, Node, Task, TaskSpec, Volume, VolumeDescription } from '../../../model/types.js';
+import type { Mount, Node, Service, Task, TaskSpec, Volume, VolumeDescription } from '../../../model/types.js';
 import { directoryVolumeName } from '../../../model/volume/aliases.js';
 import { labelledDirectoriesOf } from '../../../model/volume/directories.js';
 import { hostMountsOf } from '../../../model/volume/host-mounts.js';
@@ -15,7 +15,7 @@ import type { NodeExclusion, PlacementGroup, PlacementRequest } from '../../../s
 import { VolumeLocations, type VolumeRequirements } from '../../../scheduler/volume-locations.js';
 import { mountsOfCompanions } from '../../volumes/companions.js';
 import { mustHaveData } from '../../volumes/emptied-volumes.js';
-import { hostDirectoriesOf, replicasShare, usesDirectory } from '../../volumes/host-directories.js';
+import { hostDirectoriesOf, keepsReplicasApart, replicasShare, usesDirectory } from '../../volumes/host-directories.js';
 import { implicitMounts, keptVolumesOf, tracksData } from '../../volumes/implicit-mounts.js';
 import { nodeOfData, rejoinedNodes } from '../../volumes/rejoined-nodes.js';
 import { removedNodes } from '../../volumes/removed-nodes.js';
@@ -252,20 +252,40 @@ export class VolumePlacement {
     const directories = new Map(unlabelled.map((one) => [directoryVolumeName(one.path), one]));
     const nodesInCommon = (other: string) =>
       nodesSatisfying(nodesSatisfying(view.list('Node'), spec), view.byName('Service', other)?.Spec?.TaskTemplate);
+    const nodesWithCopy = (source: string, slot: number) => finders.get(source)?.(slot) ?? [];
+    const sharesAll =
+      volumePlacementOf(Labels) === 'shared' || unlabelled.some(({ path }) => replicasShare(service.Spec!, path));
+    const shared = volumes.filter(
+      (source) =>
+        sharesAll || (asksForOneVolume(service, source) && !this.#isSplit(serviceName, source, nodesWithCopy)),
+    );
     return {
       serviceName,
       volumes: volumes.sort(),
-      sharesVolumes:
-        volumePlacementOf(Labels) === 'shared' || unlabelled.some(({ path }) => replicasShare(service.Spec!, path)),
+      isShared: (source) => shared.includes(source),
       isKeptApart: (volume, other) => directories.get(volume)?.isManaged === false && nodesInCommon(other).length === 0,
       displayName: (volume) => directories.get(volume)?.path ?? volume,
-      nodesWithCopy: (source, slot) => finders.get(source)?.(slot) ?? [],
+      nodesWithCopy,
       wayOut: (source, slot, nodeID) => {
         this.#advisers ??= Object.values<FeaturePlanning>(features).flatMap((one) => one.recoveryAdviser?.(view) ?? []);
         return this.#advisers.flatMap((advise) => advise({ serviceName, slot }, source, nodeID) ?? [])[0];
       },
     };
   }
+
+  /** Whether the replicas have a volume each already, or will find one. A new replica must not become a second writer on one of those. */
+  #isSplit(serviceName: string, source: string, nodesWithCopy: (source: string, slot: number) => string[]): boolean {
+    const homes = this.#dataOf(serviceName, source)
+      .filter(({ isLocal, nodeID }) => isLocal && this.context.view.get('Node', nodeID))
+      .map(({ nodeID }) => nodeID);
+    return new Set(homes.length > 0 ? homes : nodesWithCopy(source, 1)).size > 1;
+  }
+}
+
+/** As under Compose, a name means one volume for all replicas of a project's service, unless its file keeps them apart. */
+function asksForOneVolume({ Spec, Release }: Service, source: string): boolean {
+  if (!Release || Spec!.Labels[volumePlacementLabel.name] !== undefined) return false;
+  return !/\{\{[^}]*\.(?:Task|Node)\b/.test(source) && !keepsReplicasApart(Spec!);
 }
 
 /** Computes once for each slot, or once for all if the template does not tell them apart: each answer takes a look at every node. */

@@ -119,6 +119,71 @@ describe('a service with a local volume', () => {
     assert.equal(nodesOf('db').length, 4);
   });
 
+  describe('in a project', () => {
+    const deploy = (replicas: number, spec = mounting([volume('data')])) => {
+      cluster.create('db', replicas, spec);
+      makeProject();
+    };
+    const makeProject = () => {
+      cluster.commit([{ Action: 'update', Service: { ...cluster.service('db'), Release: { State: 'settled' } } }]);
+      cluster.settle();
+    };
+    const scale = (replicas: number) => {
+      cluster.scale('db', replicas);
+      cluster.settle();
+      assert.equal(nodesOf('db').length, replicas);
+      return [...new Set(nodesOf('db'))];
+    };
+
+    it('runs all replicas where the volume is', () => {
+      deploy(2, mounting([volume('data'), volume('cache-{{.Task.Slot}}')]));
+      const [home] = nodesOf('db');
+      assert.deepEqual([scale(2), scale(4)], [[home], [home]]);
+    });
+
+    it('adds replicas to the volume in use, although another node has an unused one', () => {
+      deploy(1);
+      const [home] = nodesOf('db');
+      cluster.createVolume(home === 'node1' ? 'node2' : 'node1', 'data');
+      assert.deepEqual(scale(3), [home]);
+    });
+
+    for (const [how, spec] of Object.entries({
+      'a template': mounting([volume('data-{{.Task.Slot}}')]),
+      'a limit per node': mounting([volume('data')], { TaskTemplate: { Placement: { MaxReplicas: 1 } } }),
+      'the label': mounting([volume('data')], { Labels: { 'shoal.volume.placement': 'keep' } }),
+    })) {
+      it(`gives each replica a volume if its file asks for that by ${how}`, () => {
+        deploy(1, spec);
+        assert.equal(scale(3).length, 3);
+      });
+    }
+
+    it('keeps the volumes that its replicas have, and gives a new replica its own', () => {
+      cluster.create('db', 2, mounting([volume('data')]));
+      cluster.settle();
+      const before = nodesOf('db');
+      makeProject();
+      cluster.setImage('db', 'db:2');
+      assert.deepEqual([scale(2), scale(3).length], [before, 3]);
+    });
+
+    it('uses the volumes that several nodes had before its first deployment', () => {
+      for (const node of ['node2', 'node3']) cluster.createVolume(node, 'data');
+      deploy(2);
+      assert.deepEqual(nodesOf('db').sort(), ['node2', 'node3']);
+    });
+
+    it('starts all replicas on one new volume once the data is given up, also one that was scaled away', () => {
+      deploy(3);
+      const [lost = ''] = scale(2);
+      cluster.setNodeState(lost, 'down');
+      cluster.settle();
+      cluster.startEmpty('db');
+      assert.equal(scale(3).length, 1);
+    });
+  });
+
   it('starts anywhere when it says that its volumes do not matter', () => {
     const home = start('db', mounting([volume('data')], { Labels: { 'shoal.volume.placement': 'ignore' } }));
     cluster.setNodeState(home, 'down');
