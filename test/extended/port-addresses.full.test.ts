@@ -75,9 +75,9 @@ for (const plane of ['kernel', 'user-space'] as const) {
       assert.equal(await onHost(host(1), openPorts), '');
     });
 
-    it('are everywhere once Docker’s client has removed the label, and at one address once it has put it back', async () => {
+    it('are everywhere once Docker’s client has turned the label off, and at one address once it has put it back', async () => {
       const { address } = host(1);
-      await dockerOutput(host(0), 'service', 'update', '-q', '--label-rm', 'shoal.ports.5432/tcp', 'db');
+      await dockerOutput(host(0), 'service', 'update', '-q', '--label-add', 'shoal.ports.5432/tcp=off', 'db');
       await eventually(async () =>
         (await getFromClient(lab(), address, 5432)) === undefined ? 'no answer' : undefined,
       );

@@ -49,7 +49,8 @@ export class BackupCluster extends MovingCluster {
   async label(labels = backupLabelsOf(), service = 'shop_db', token = {}) {
     const { Spec } = (await this.call('GET', `/services/${service}`)).body;
     const others = Object.entries(Spec.Labels).filter(([name]) => !name.startsWith('shoal.volume.backup'));
-    const answer = await this.deploy({ ...Spec, Labels: { ...Object.fromEntries(others), ...labels } }, token);
+    const Labels = { ...Object.fromEntries(others), ...labels };
+    const answer = await this.deploy({ ...Spec, Labels }, token, 'removeLabels=true');
     this.lead();
     return answer;
   }

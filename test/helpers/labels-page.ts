@@ -72,7 +72,8 @@ have a flag, so these two commands are equivalent:
     shoal service update --http-host example.com web
     shoal service update --label-add shoal.http.host=example.com web
 
-To remove a label, give its flag an empty value. In the tables, default values are **bold**. "Needs" names the Shoal version that all managers must run, or the
+To remove a label, give its flag an empty value. A [protection](deployments.md#protections) is also removed by the value \`off\`, and stays if a deployment leaves it out.
+In the tables, default values are **bold**. "Needs" names the Shoal version that all managers must run, or the
 role that an access token must have.
 
 Shoal checks labels when you set them:

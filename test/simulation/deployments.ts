@@ -9,7 +9,7 @@ import {
   driftIncidents,
   harmlessIncidents,
   letHappen,
-  meaningOfStack,
+  rememberStack,
 } from '../helpers/deployments/stack-history.js';
 import type { Settings } from './settings.js';
 
@@ -38,7 +38,7 @@ async function deployVersions(
   const stack = new GeneratedStack(random, features, dealt);
   const resolve = `--resolve-image=${['always', 'never'][random.below(2)]}`;
   /** What the stack was after each deployment, by its number. */
-  const meanings = new Map<number, unknown>();
+  const meanings = new Map<number, () => void>();
   const note = (what: readonly string[]) => {
     for (const one of what) seen.add(one);
     log(what.join(', '));
@@ -57,18 +57,18 @@ async function deployVersions(
     for (const { Spec } of deployer.cluster.services()) for (const label in Spec!.Labels) seen.add(label);
     await assertAsIfNew(deployer, flags);
     // A deployment without a change gets no number, and a service that it no longer lists may have been changed by hand.
-    if (!meanings.has(lastNumber(deployer))) meanings.set(lastNumber(deployer), meaningOfStack(deployer.cluster));
+    if (!meanings.has(lastNumber(deployer))) meanings.set(lastNumber(deployer), rememberStack(deployer.cluster));
     await deployer.deployUnchanged(...flags);
     const incidents = await letHappen(harmlessIncidents, deployer, random);
     note(incidents);
     if (incidents.length > 0) await deployer.deployUnchanged(...flags);
     note(await letHappen(driftIncidents, deployer, random));
   }
-  const [number, meaning] = [...meanings][random.below(meanings.size)]!;
+  const [number, assertRestored] = [...meanings][random.below(meanings.size)]!;
   log(`rollback to ${number}`);
   const { isRefused, warnings } = await acceptingLosses((...more) => deployer.rollBack(`--to=${number}`, ...more));
   assert.ok(!isRefused, warnings.join('\n'));
-  assert.deepEqual(meaningOfStack(deployer.cluster), meaning);
+  assertRestored();
   return seen;
 }
 

@@ -17,6 +17,7 @@ import { fromJSON, toJSON } from '../../model/encoding/message-json.js';
 import { codeOf, ShoalError } from '../../model/errors.js';
 import { newID } from '../../model/ids.js';
 import { serviceLabelWarnings } from '../../model/labels/label-warnings.js';
+import { keptProtectionWarnings, withProtections } from '../../model/labels/protections.js';
 import { isUpToDate } from '../../model/service/background-writes.js';
 import { ignoredOptionWarnings } from '../../model/service/engine-requirements.js';
 import { placementWarnings } from '../../model/service/placement-labels.js';
@@ -114,7 +115,8 @@ async function inspect(api: Api, context: RequestContext): Promise<void> {
 
 async function create(api: Api, context: RequestContext): Promise<void> {
   const manager = requireManager(api);
-  const given = await readSpec(api, context);
+  const body = await readSpec(api, context);
+  const given = withProtections(api.beforeDeployment?.byName('Service', body.Name)?.Spec, body); // a deployment may replace a service
   const id = newID(api.random);
   const isNamed = given.Name !== '';
   let Warnings: string[] | null = null;
@@ -123,7 +125,7 @@ async function create(api: Api, context: RequestContext): Promise<void> {
     validateSpecAndTemplates(spec);
     const view = await manager.read();
     await rejectLocalNetworks(api, view, spec);
-    const warnings = warningsOf(view, spec);
+    const warnings = [...keptProtectionWarnings(body, spec), ...warningsOf(view, spec)];
     const checks = resolveSpecReferences(view, spec);
     applyNetworkOptions(view, spec, id);
     const fields = { Spec: spec, RegistryAuth: receivedRegistryAuth(context) };
@@ -170,7 +172,8 @@ async function update(api: Api, context: RequestContext): Promise<void> {
       await propose(api, manager, [updateIfUnchanged('Service', { ...current, DataLosses: undefined })]);
       break;
     }
-    const given = current.Release ? withNetworkIDs(view, body) : body; // a name would pass for a new release
+    const asked = withProtections(booleanParameter(context, 'removeLabels') ? undefined : current.Spec, body);
+    const given = current.Release ? withNetworkIDs(view, asked) : asked; // a name would pass for a new release
     const change = {
       ...serviceWrite(api, view),
       before: current,
@@ -181,7 +184,10 @@ async function update(api: Api, context: RequestContext): Promise<void> {
     const service = updatedService(change);
     if (rollback === '') service.RegistryAuth = updatedRegistryAuth(context, current, body);
     await rejectLocalNetworks(api, view, service.Spec!);
-    const warnings = warningsOf(view, service.Spec!);
+    const warnings = [
+      ...keptProtectionWarnings(rollback === '' ? body : current.PreviousSpec!, service.Spec!),
+      ...warningsOf(view, service.Spec!),
+    ];
     if (rollback === '')
       warnings.push(...serviceRules.flatMap((one) => one.warnings?.(service, current, body, change.isRestored) ?? []));
     const checks = resolveSpecReferences(view, service.Spec!);

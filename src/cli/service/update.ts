@@ -96,6 +96,9 @@ export async function buildUpdate(
   const isResolved = image !== undefined && !values.get(scalars.noResolveImage);
   if (isResolved) await pinImage(context, spec, auth);
   const resolveImage = (isResolved && isMovableName(container.Image ?? '')) || undefined;
-  const query: Query = { startEmpty: values.get(startEmptyFlag) || undefined, resolveImage };
+  // Without the parameter, the daemon would keep a protection whose label a flag has removed.
+  const isRemoved = (name: string) => name.startsWith('shoal.') && !(name in spec.Labels!);
+  const removeLabels = Object.keys(service.Spec?.Labels ?? {}).some(isRemoved) || undefined;
+  const query: Query = { startEmpty: values.get(startEmptyFlag) || undefined, resolveImage, removeLabels };
   return { spec, query: auth === undefined ? { ...query, registryAuthFrom: 'spec' } : query, auth };
 }

@@ -3,6 +3,7 @@ import { parseJSON, stringifyJSON } from '../../model/encoding/exact-json.js';
 import { withExactIntegers } from '../../model/encoding/int64.js';
 import { fromJSON } from '../../model/encoding/message-json.js';
 import { ShoalError } from '../../model/errors.js';
+import { withProtections } from '../../model/labels/protections.js';
 import { factsOf } from '../../model/reasons/reasons.js';
 import { containerOptions } from '../../model/service/container-options/container-options.js';
 import { normaliseImageName } from '../../model/service/image-name.js';
@@ -84,7 +85,7 @@ export function checkService(project: Project, name: string, spec: ServiceSpec):
   const written = labelledKeys.filter(([, key]) => key.split('.')[0]! in project.services.get(name)!);
   withComposeLocation(project, ['services', name], [...written, ...composeKeys], () => {
     const sent = fromJSON('ServiceSpec', pinned, 'Spec');
-    validateServiceSpec(sent);
+    validateServiceSpec(withProtections(undefined, sent));
     const { TaskTemplate } = sent;
     const ContainerSpec = withForeignTemplates(TaskTemplate!.ContainerSpec!); // as the daemon does
     validateTemplates({ ...sent, TaskTemplate: { ...TaskTemplate!, ContainerSpec } });

@@ -4,8 +4,8 @@ import { anonymousOfRemoved, anonymousOfUpdate } from './anonymous-losses.js';
 import { type DataChange, type DataLoss, viewAfter } from './data-change.js';
 import { lossesOfCreated, mountLosses } from './mount-losses.js';
 import { lossesOfNode } from './node-losses.js';
-import { openedRoutes } from './opened-routes.js';
-import { protectionAtRisk, protectionLosses, protectionOfRemoved } from './protection-losses.js';
+import { openedPorts, openedRoutes } from './opened-routes.js';
+import { protectionLosses, protectionOfRemoved } from './protection-losses.js';
 import { renamedWriters, writersOfOtherStacks } from './second-writers.js';
 
 /**
@@ -37,7 +37,7 @@ function lossesOfService(change: DataChange, old: Service): DataLoss[] {
   if (next === old) return protectionLosses(change, old, next).filter(({ remedy }) => remedy);
   return [
     ...protectionLosses(change, old, next),
-    ...protectionAtRisk(change, old, next),
+    ...openedPorts(old, next),
     ...mountLosses(change, old, next),
     ...anonymousOfUpdate(change, old, next),
   ];

@@ -2,14 +2,16 @@ import { isDeepStrictEqual } from 'node:util';
 import type { HttpRoute, Service } from '../../model/types.js';
 import { routesOfBoth } from '../https/admission/outages.js';
 import { guardsOf } from '../https/routes/bypassed-guards.js';
+import { declaredRoutes } from '../https/routes/declared-routes.js';
+import { portsBypassing } from '../https/routes/unguarded-ports.js';
 import type { DataChange, DataLoss } from './data-change.js';
 
 /** Labels that may keep visitors out. */
 const guardLabels = /^(?:shoal\.http\.(?:.*\.)?(?:passwords|allow|forward-auth)|traefik\.http\..*middlewares\b.*)$/i;
 
 /**
- * Finds the routes that stay, but lose their authentication or allow list. The usual cause is a deployment or rollback after
- * `service update --http-passwords`. `changed`: the services that the change updates or removes.
+ * Finds the routes that stay, but lose their authentication or allow list where no label can be kept for them: a Traefik router's, or that of a
+ * renamed service. `changed`: the services that the change updates or removes.
  */
 export function openedRoutes({ before, after }: DataChange, changed: readonly Service[]): DataLoss[] {
   const lostLabels = new Map<string, string[]>();
@@ -34,6 +36,8 @@ export function openedRoutes({ before, after }: DataChange, changed: readonly Se
     );
     const next = successorOf(old, ofSameProgram);
     if (next === undefined || !isServed(next)) return [];
+    // Shoal's own labels disappear from a service only if somebody turns them off.
+    if (next.ServiceID === old.ServiceID && next.Source === 'shoal' && old.Source === 'shoal') return [];
     const [had, has] = [guardsOf(old), guardsOf(next)];
     const lost = had.filter((guard) => !has.includes(guard));
     if (lost.length === 0 || has.some((guard) => !had.includes(guard))) return [];
@@ -44,6 +48,16 @@ export function openedRoutes({ before, after }: DataChange, changed: readonly Se
       isUncertain: true,
     };
   });
+}
+
+/** An earlier file may have no route yet, and publish the port instead. */
+export function openedPorts({ Spec: old }: Service, { Spec: next }: Service): DataLoss[] {
+  if (declaredRoutes(next!.Labels).length > 0 || portsBypassing(old!.Labels, old!).length > 0) return [];
+  return portsBypassing(old!.Labels, next!).map(({ TargetPort }) => ({
+    services: [next!.Name],
+    message: `this change ends the protected route of ${next!.Name}, and publishes its port ${TargetPort} to everyone`,
+    remedy: "leave the route's labels on the service, and do not publish the port",
+  }));
 }
 
 const labelsOf = (service: Service | undefined): Record<string, string> => ({

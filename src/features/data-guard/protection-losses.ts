@@ -1,4 +1,3 @@
-import { isDeepStrictEqual } from 'node:util';
 import { managedDirectoriesOf } from '../../manager/volumes/host-directories.js';
 import { hasOtherMountAt } from '../../manager/volumes/implicit-mounts.js';
 import { hasNamedSuccessor } from '../../manager/volumes/named-successors.js';
@@ -25,18 +24,6 @@ type Ended = Pick<DataLoss, 'remedy' | 'subject'> & { what: string };
 export const protectionLosses = (change: DataChange, old: Service, next: Service): DataLoss[] =>
   [...endedSettings(change, old, next), ...droppedData(change, old, next)].map((one) => disabling(old, one));
 
-/** An automatic rollback has no client to warn, so its update does. */
-export function protectionAtRisk({ before, after }: DataChange, old: Service, next: Service): DataLoss[] {
-  const { Name, UpdateConfig, TaskTemplate } = next.Spec!;
-  if (!next.PreviousSpec || !(UpdateConfig?.FailureAction === 'rollback' || next.Release?.RollsBack)) return [];
-  if (isDeepStrictEqual(TaskTemplate, old.Spec?.TaskTemplate)) return [];
-  const back = { before: after, after: before };
-  return [...endedSettings(back, next, old), ...droppedData(back, next, old)].map(({ what }) => ({
-    services: [Name],
-    message: `if this update fails, its automatic rollback disables ${what}`,
-  }));
-}
-
 export function protectionOfRemoved({ before }: DataChange, service: Service): DataLoss[] {
   const [name, [backup]] = [service.Spec?.Name, backupsOf(before, service)];
   return [
@@ -54,16 +41,6 @@ const disabling = ({ Spec }: Service, { what, ...rest }: Ended): DataLoss => ({
 const backupsOf = (view: View, { Spec }: Service) =>
   [...view.list('VolumeBackup')].filter(({ ServiceName, Location }) => ServiceName === Spec?.Name && Location);
 
-/** Another value is the owner's choice. But a label disappears whenever a client sends a whole specification without it. */
-function ifErased(old: Service, next: Service, { name }: { name: string }): Omit<Ended, 'what'> {
-  if (!(name in old.Spec!.Labels) || name in next.Spec!.Labels) return {};
-  const labels = name === times.name ? `labels ${name}*` : `label ${name}`;
-  return {
-    remedy: `leave the ${labels} on the service; in a stack file, below deploy.labels`,
-    subject: { Label: name },
-  };
-}
-
 function endedSettings({ before, after }: DataChange, old: Service, next: Service): Ended[] {
   const [had, has] = [backupLabelsOf(before, old.Spec), backupLabelsOf(after, next.Spec)];
   const name = next.Spec!.Name;
@@ -75,15 +52,14 @@ function endedSettings({ before, after }: DataChange, old: Service, next: Servic
     const isByCluster = old === next && !has && backupsOf(before, old).length > 0;
     ended.push({
       what,
-      ...(isByCluster ? { remedy, subject: { Label: clusterBackupLabels.times.name } } : ifErased(old, next, times)),
+      ...(isByCluster && { remedy, subject: { Label: clusterBackupLabels.times.name } }),
     });
   }
   if (had && times.read(had) !== manual && times.read(has) === manual)
-    ended.push({ what: `the scheduled backups of ${name} (label ${times})`, ...ifErased(old, next, times) });
-  if (has && command.read(had) && !command.read(has))
-    ended.push({ what: `the dumps of ${name} (label ${command})`, ...ifErased(old, next, command) });
+    ended.push({ what: `the scheduled backups of ${name} (label ${times})` });
+  if (has && command.read(had) && !command.read(has)) ended.push({ what: `the dumps of ${name} (label ${command})` });
   if (copiesAskedBy(old) > 0 && copiesAskedBy(next) === 0)
-    ended.push({ what: `the standby copies of ${name} (label ${copies})`, ...ifErased(old, next, copies) });
+    ended.push({ what: `the standby copies of ${name} (label ${copies})` });
   return ended;
 }
 
@@ -95,11 +71,7 @@ function droppedData({ before, after }: DataChange, old: Service, next: Service)
   const ofDirectory = (path: string): Ended => {
     const isLabelled = labelledDirectoriesOf(old.Spec?.Labels).includes(path);
     const isInUse = hasBackupsOrCopies(after, next) && hostMountsOf(TaskTemplate).some((mount) => mount.path === path);
-    if (isLabelled)
-      return {
-        ...ending(`${path} (label ${volumeDirectoriesLabel})`),
-        ...(isInUse && ifErased(old, next, volumeDirectoriesLabel)),
-      };
+    if (isLabelled) return ending(`${path} (label ${volumeDirectoriesLabel})`);
     const remedy = `deploy the project with shoal stack deploy, or list ${path} in the label ${volumeDirectoriesLabel}`;
     return {
       ...ending(path),

@@ -11,6 +11,7 @@ import {
 } from './routes/declared-routes.js';
 import { parseHosts, parseSubnets } from './routes/label-values.js';
 import { routeLabels } from './routes/route-labels.js';
+import { guardLabels, routeProtection } from './routes/route-protection.js';
 import { definitionsOf } from './traefik/definitions.js';
 import { traefikEntryPointsLabel } from './traefik/labels.js';
 
@@ -31,6 +32,7 @@ const ofAllRoutes: Partial<LabelDescription<string[]>> = {
   conflict: (_, spec) => whyUnreachable(spec) ?? routesConflict(spec.Labels),
 };
 Object.assign(routeLabels.host, ofAllRoutes);
+for (const row of guardLabels) row.protection = routeProtection;
 
 const alsoForTraefik: Partial<LabelDescription<{ issuer: string }>> = {
   // Traefik's labels may be on the containers, which only `conflict` sees.
@@ -49,6 +51,7 @@ export const httpLabels = labelGroup('host', {
     pattern: namedRouteForm,
     help: 'Setting of an additional, named HTTP route, which inherits all settings of the main route except path, strip-prefix, rewrite-path and redirects; an empty value restores the default',
     conflict: (text, _, name) => namedValueProblem(name, text),
+    protection: routeProtection,
   }),
 });
 

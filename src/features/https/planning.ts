@@ -7,6 +7,7 @@ import { labelledHttpPorts } from './publishing/labelled-ports.js';
 import { hostAlsoOf, hostsOf, takenHttpAddress } from './routes/claims.js';
 import { declaredRoutes } from './routes/declared-routes.js';
 import { readsTraefikLabels } from './routes/http-routes.js';
+import { portsBypassing } from './routes/unguarded-ports.js';
 import { hostServedByPattern } from './traefik/pattern-claims.js';
 
 export const httpPlanning: FeaturePlanning = {
@@ -14,11 +15,16 @@ export const httpPlanning: FeaturePlanning = {
   blocksRollback: routesBlockRollback,
 };
 
-/** Whether the previous spec has a host and path that another service has taken since, a host of another stack, or a secret that it may not have. */
+/**
+ * Whether the previous spec has a host and path that another service has taken since, a host of another stack, a secret that it may not have, or
+ * opens a port that bypasses its route's guards.
+ */
 export function routesBlockRollback(view: View, service: Service, previous: ServiceSpec): boolean {
   const cluster = view.cluster();
   if (takenHttpAddress(view.list('Service'), service, previous) || regainsForeignSecret(view, service, previous))
     return true;
+  const opensPort = (spec: ServiceSpec) => portsBypassing(spec.Labels, spec).length > 0;
+  if (opensPort(previous) && !opensPort(service.Spec!)) return true;
   const present = new Set(hostsOf(service.Spec));
   const regained = (
     readsTraefikLabels(cluster) ? hostsOf(previous) : declaredRoutes(previous.Labels).flatMap(({ hosts }) => hosts)

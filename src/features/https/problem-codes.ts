@@ -24,6 +24,11 @@ declare module '../../model/status/problem-codes.js' {
      */
     'route-unguarded': 'problem';
     /**
+     * A service publishes a port to everyone that its route protects with authentication or an IP allow list.
+     * @fix Stop publishing the port, or run the suggested command, which publishes it on 127.0.0.1.
+     */
+    'route-port-unguarded': 'problem';
+    /**
      * No ready node is an HTTP proxy, so no route is served.
      * @fix Run `shoal node update --label-add shoal.http=proxy NODE`. That node receives the private keys of all certificates.
      */

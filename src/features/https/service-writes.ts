@@ -12,7 +12,6 @@ import { sourcesOfNode } from './routes/cluster-sources.js';
 import { declaredRoutes, hostsWithPaths } from './routes/declared-routes.js';
 import { httpRoutesOf, readsTraefikLabels } from './routes/http-routes.js';
 import { missingSecretWarnings, unusableSecretWarnings } from './routes/missing-secrets.js';
-import { targetPortOfRoute } from './routes/own-routes.js';
 import { routeLabels } from './routes/route-labels.js';
 import { failsRequests } from './status/failing-routes.js';
 import { isTraefik } from './traefik/record.js';
@@ -80,28 +79,15 @@ function mixedLabelWarnings(spec: ServiceSpec, view: View): string[] {
 }
 
 function passwordWarnings(spec: ServiceSpec): string[] {
-  const { passwords, forwardAuth, allow, certificate, plain } = routeLabels;
-  const warnings = declaredRoutes(spec.Labels).flatMap((route) => {
-    const { labels } = route;
-    const [address] = hostsWithPaths([route]);
-    const target = targetPortOfRoute(route);
-    const mayBeAny = target && !(routeLabels.port.name in labels);
-    const ports = tcpPortsOf(spec).map(({ TargetPort }) => TargetPort);
-    const published = ports.find((port) => port === target) ?? (mayBeAny ? ports[0] : undefined);
-    const isPlain = certificate.read(labels).issuer === 'off' || plain.read(labels) === 'serve';
-    return [
-      published !== undefined &&
-        (passwords.name in labels || allow.name in labels) &&
-        `${spec.Name} also publishes its port ${published}, where clients bypass the basic authentication and IP allow lists of its routes`,
-      published !== undefined &&
-        forwardAuth.name in labels &&
-        `${spec.Name} also publishes its port ${published}, where clients bypass forward authentication and can forge its headers`,
-      isPlain &&
-        passwords.name in labels &&
-        `${address} uses basic authentication without TLS, so passwords are sent unencrypted`,
-    ];
-  });
-  return [...new Set(warnings.filter((warning) => warning !== false))];
+  const { passwords, certificate, plain } = routeLabels;
+  const warnings = declaredRoutes(spec.Labels)
+    .filter(({ labels }) => passwords.name in labels)
+    .filter(({ labels }) => certificate.read(labels).issuer === 'off' || plain.read(labels) === 'serve')
+    .map(
+      (route) =>
+        `${hostsWithPaths([route])[0]} uses basic authentication without TLS, so passwords are sent unencrypted`,
+    );
+  return [...new Set(warnings)];
 }
 
 /** Node encryption covers a node's address only at published ports, and only while they are published. */

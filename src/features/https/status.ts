@@ -10,7 +10,12 @@ import { BackendFailures } from './status/failing-backends.js';
 import { failsRequests, RouteFailures } from './status/failing-routes.js';
 import { missingPortProblems } from './status/missing-ports.js';
 import { networkProblems } from './status/network-problems.js';
-import { bypassProblems, refusedRouteProblems, unreachableTaskProblems } from './status/route-problems.js';
+import {
+  bypassProblems,
+  refusedRouteProblems,
+  unguardedPortProblems,
+  unreachableTaskProblems,
+} from './status/route-problems.js';
 import { traefikFileProblems } from './status/traefik-problems.js';
 
 export const httpsStatus: FeatureStatus = {
@@ -28,6 +33,7 @@ export const httpsStatus: FeatureStatus = {
       ...rootRotationProblems(view),
       ...refusedRouteProblems(routes),
       ...bypassProblems(routes),
+      ...unguardedPortProblems(view, all),
       ...new BackendFailures(view).problems(routes),
       ...traefikFileProblems(view),
       ...new RouteFailures(view).problems(routes),

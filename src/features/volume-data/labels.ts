@@ -1,4 +1,4 @@
-import { labelRow, ownLabel } from '../../model/labels/label-row.js';
+import { labelRow, labelsFrom, ownLabel } from '../../model/labels/label-row.js';
 import { expecting, integerFrom } from '../../model/labels/label-values.js';
 import { volumePlacementLabel, volumePlacementOf } from '../../model/service/local-volumes.js';
 import { isGlobal, serviceMode } from '../../model/service/service-mode.js';
@@ -27,6 +27,8 @@ function conflictOfCopies(copies: number, { Mode, Labels }: ServiceSpec): string
   return volumePlacementOf(Labels) === 'ignore' ? `cannot be combined with ${volumePlacementLabel}=ignore` : undefined;
 }
 
+const settingsOfCopies = ['interval', 'max-pause', 'failover', 'max-loss'];
+
 export const volumeDataLabels = {
   rate: labelRow('shoal.volume.rate', bytesPerSecond, {
     on: 'cluster',
@@ -42,6 +44,10 @@ export const volumeDataLabels = {
     example: '1',
     guide: 'failover.md',
     conflict: conflictOfCopies,
+    protection: {
+      kept: (name, { Labels }) =>
+        Labels[name] === '0' ? {} : labelsFrom(Labels, name, ...settingsOfCopies.map((key) => `shoal.volume.${key}`)),
+    },
   }),
   interval: labelRow('shoal.volume.interval', durationBetween('5s', '168h'), {
     flag: 'volume-interval',

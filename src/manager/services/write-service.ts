@@ -1,6 +1,7 @@
 import { serviceRules } from '../../features/service-writes.js';
 import { complete } from '../../model/encoding/codec.js';
 import { ShoalError } from '../../model/errors.js';
+import { specAfterRollback } from '../../model/labels/protections.js';
 import { openCanariesOf } from '../../model/service/canary-status.js';
 import { normaliseImageName } from '../../model/service/image-name.js';
 import { nextJobStatus } from '../../model/service/job-iterations.js';
@@ -134,7 +135,7 @@ function withSwappedSpecs(current: Service, now: number): Service {
   };
   return complete('Service', {
     ...current,
-    Spec: current.PreviousSpec,
+    Spec: specAfterRollback(current),
     PreviousSpec: current.Spec,
     RegistryAuth: current.PreviousRegistryAuth,
     PreviousRegistryAuth: current.RegistryAuth,

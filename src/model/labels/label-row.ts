@@ -37,6 +37,23 @@ export interface LabelSection {
   labelName(name: string, row: LabelRow): string;
 }
 
+/** The value that removes a protection's label. */
+export const turnedOff = 'off';
+
+/** Of a label that protects data or access, and so stays if a specification leaves it out: see protections.ts. */
+export interface Protection {
+  /** The labels of `stored` that stay if `given` lacks the label `name`. */
+  kept(name: string, stored: ServiceSpec, given: ServiceSpec): LabelMap;
+  /** For a pattern of which only some names protect. */
+  includes?(name: string): boolean;
+  /** `off` is one of the label's own values. */
+  storesOff?: boolean;
+}
+
+/** The labels whose names begin with one of the prefixes. */
+export const labelsFrom = (labels: LabelMap, ...prefixes: string[]): LabelMap =>
+  Object.fromEntries(Object.entries(labels).filter(([name]) => prefixes.some((one) => name.startsWith(one))));
+
 export interface LabelDescription<T> {
   /** For its flag and the reference page. */
   help: string;
@@ -72,6 +89,7 @@ export interface LabelDescription<T> {
   /** For a name with a placeholder in capitals: the names that it stands for. */
   pattern?: RegExp;
   section?: LabelSection;
+  protection?: Protection;
   /** The label without which it has no effect. */
   main?: string;
   /** A label of another program that does as well as `main`. */

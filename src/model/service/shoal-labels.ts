@@ -1,4 +1,4 @@
-import { type LabelMap, labelRow, reachingNode } from '../labels/label-row.js';
+import { type LabelMap, labelRow, type Protection, reachingNode } from '../labels/label-row.js';
 import { oneOf, refuseValue } from '../labels/label-values.js';
 import { contains, formatIP, parseCIDR, parseIP } from '../network/ip.js';
 import type { PortConfig, ServiceSpec } from '../types.js';
@@ -80,6 +80,33 @@ function portConflict(_: unknown, spec: ServiceSpec, name: string): string | und
   return `the service does not publish this port (${names.length === 0 ? 'it publishes none' : known}): remove the label as well`;
 }
 
+/** Whether a port at these addresses is open on every interface. */
+export const isEveryAddress = (addresses: readonly string[]): boolean =>
+  addresses.length === 0 || addresses.some((one) => one === '0.0.0.0' || one === '::');
+
+/** Docker's client drops the address in `127.0.0.1:5433:5432`, so an address also follows its target port to another published port. */
+const addressProtection: Protection = {
+  kept(name, stored, given) {
+    const portsOf = ({ EndpointSpec }: ServiceSpec) =>
+      (EndpointSpec?.Ports ?? []).map((port) => ({ ...port, Protocol: port.Protocol.toLowerCase() }));
+    const labelOf = (labels: LabelMap, port: PublishedPort) => portLabelNames(port).find((one) => one in labels);
+    const isPublished = (ports: PublishedPort[], port: PublishedPort) =>
+      ports.some((one) => portLabelNames(one)[0] === portLabelNames(port)[0]);
+    const [former, ports] = [portsOf(stored), portsOf(given)];
+    const limited = former.filter(
+      (port) => labelOf(stored.Labels, port) === name && !isEveryAddress(publishedAddresses(stored.Labels, port)),
+    );
+    const replacesLimited = (port: PublishedPort) =>
+      !isPublished(former, port) &&
+      limited.some((one) => one.TargetPort === port.TargetPort && !isPublished(ports, one));
+    const heirs = ports.filter(
+      (port) => !labelOf(given.Labels, port) && (isPublished(limited, port) || replacesLimited(port)),
+    );
+    const nameFor = (port: PublishedPort) => (portLabelNames(port).includes(name) ? name : portLabelNames(port)[0]);
+    return Object.fromEntries(heirs.map((port) => [nameFor(port), stored.Labels[name]!]));
+  },
+};
+
 export const portLabels = [
   labelRow(`${portsPrefix}PORT`, checkAddresses, {
     pattern: /^shoal\.ports\.[1-9]\d{0,4}(?:\/(?:tcp|udp|sctp))?$/,
@@ -87,6 +114,7 @@ export const portLabels = [
     example: '127.0.0.1,::1',
     guide: 'networking.md#publish-a-port-on-localhost-or-one-ip-address',
     conflict: portConflict,
+    protection: addressProtection,
     refusalOfName: (name) =>
       /^shoal\.ports?(?:[./]|$)/.test(name)
         ? `is not a port label; expected ${portsPrefix}<published port> or ${portsPrefix}target.<target port>, optionally with /tcp, /udp or /sctp`
@@ -97,5 +125,6 @@ export const portLabels = [
     help: 'IP addresses on which to publish a target port whose published port the cluster assigns (-p 127.0.0.1::80)',
     example: '127.0.0.1',
     conflict: portConflict,
+    protection: addressProtection,
   }),
 ];

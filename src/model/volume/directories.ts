@@ -47,6 +47,12 @@ export const volumeDirectoriesLabel = labelRow('shoal.volume.directories', parse
   role: 'admin',
   isJoined: true,
   conflict: conflictOfDirectories,
+  protection: {
+    kept(name, stored, given): LabelMap {
+      const paths = parseDirectories(stored.Labels[name]!).filter((path) => !conflictOfDirectories([path], given));
+      return paths.length > 0 ? { [name]: paths.join(',') } : {};
+    },
+  },
 });
 
 /** Without those that another one contains. */

@@ -154,7 +154,8 @@ function featureOfRow(row: LabelRow): [string, Feature] {
   const needs = (number: number) =>
     main && { [main.name]: main.name === 'shoal.http.host' ? `a${10 + number}.test` : examplesOf(main)[0]! };
   const variants = examplesOf(row).map((value) => (number: number) => labels({ ...needs(number), [row.name]: value }));
-  return [row.name, { variants, kinds: ['web'] }];
+  // A protected route cannot lead to a published port.
+  return [row.name, { variants, kinds: [row.protection ? 'single' : 'web'] }];
 }
 
 export const labelFeatures: Readonly<Record<string, Feature>> = {

@@ -3,6 +3,7 @@ import { replicasOf } from '../../../src/features/autoscaling/scale-policy.js';
 import { imageOfSpec, withImageNamed } from '../../../src/features/image-updates/spec-image.js';
 import { noLoad } from '../../../src/manager/usage/service-load.js';
 import { toJSON } from '../../../src/model/encoding/message-json.js';
+import { withProtections } from '../../../src/model/labels/protections.js';
 import type { Random } from '../../../src/model/random.js';
 import { recoveryLabels } from '../../../src/model/recovery.js';
 import { isAutoscaled } from '../../../src/model/service/autoscaling.js';
@@ -116,7 +117,8 @@ export async function assertAsIfNew(deployer: CheckedDeployer, flags: readonly s
     assert.equal(code, 0, err);
     for (const service of fresh.services()) {
       const deployed = deployer.cluster.store.byName('Service', service.Spec!.Name)!;
-      assert.deepEqual(meaningOf(deployer.cluster, deployed), meaningOf(fresh, withKeptImage(service, deployed)));
+      const expected = withKeptImage({ ...service, Spec: withProtections(deployed.Spec, service.Spec!) }, deployed);
+      assert.deepEqual(meaningOf(deployer.cluster, deployed), meaningOf(fresh, expected));
     }
   } finally {
     await fresh.api.stop();
@@ -143,6 +145,15 @@ function meaningOf({ store }: StackCluster, { Spec }: Service): unknown {
   });
 }
 
-export function meaningOfStack(cluster: StackCluster): unknown {
-  return Object.fromEntries(cluster.services().map((service) => [service.Spec!.Name, meaningOf(cluster, service)]));
+/** Returns what asserts that the stack is back at its present state, but for the protections that it has got since. */
+export function rememberStack(cluster: StackCluster): () => void {
+  const former = cluster.services().map((service) => ({ spec: service.Spec!, meaning: meaningOf(cluster, service) }));
+  return () => {
+    const expected = former.map(({ spec, meaning }) => {
+      const { Labels } = withProtections(cluster.store.byName('Service', spec.Name)?.Spec, spec);
+      return [spec.Name, { ...(meaning as object), Labels }];
+    });
+    const present = cluster.services().map((service) => [service.Spec!.Name, meaningOf(cluster, service)]);
+    assert.deepEqual(Object.fromEntries(present), Object.fromEntries(expected));
+  };
 }

@@ -1,4 +1,4 @@
-import type { LabelMap, LabelPlace, LabelRow } from '../../../model/labels/label-row.js';
+import { type LabelMap, type LabelPlace, type LabelRow, turnedOff } from '../../../model/labels/label-row.js';
 import { rowsOn } from '../../../model/labels/label-table.js';
 import { booleanFlag, type Flag, type FlagValues, parseBoolean, valueFlag } from './flag.js';
 
@@ -17,6 +17,7 @@ function flagOf(row: LabelRow): Flag<string> {
   if (kind === '') return { ...booleanFlag(flag, help), parse: (text) => (parseBoolean(text) ? 'true' : '') };
   const read = (text: string, before: string | undefined) => {
     if (text === '' || text === unset) return '';
+    if (text === turnedOff && row.protection) return text;
     const all = isJoined && before ? `${before},${text}` : text;
     if (kind !== undefined) parse(all);
     return all;

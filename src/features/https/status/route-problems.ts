@@ -8,6 +8,7 @@ import { isServing } from '../../../network/routes/published-routes.js';
 import type { View } from '../../../store/view.js';
 import { bypassedGuards, bypassRemedy } from '../routes/bypassed-guards.js';
 import { isReadyProxy } from '../routes/node-roles.js';
+import { closingLabel, describeUnguarded, unguardedPorts } from '../routes/unguarded-ports.js';
 import { targetServicesOf } from './backend-targets.js';
 
 /** One for each service. */
@@ -39,6 +40,19 @@ export function bypassProblems(routes: readonly HttpRoute[]): Problem[] {
       Remedy: `${bypassRemedy}. To see both routes:`,
       Command: `shoal route ls --filter service=${ServiceName}`,
       Facts: { service: ServiceName, serviceID: ServiceID, hosts: Hosts.join(',') },
+    }),
+  );
+}
+
+/** Changes that open such a port are refused. One may be older than that rule, or than the cluster's use of Traefik's labels. */
+export function unguardedPortProblems(view: View, routes: readonly HttpRoute[]): Problem[] {
+  return [...Map.groupBy(unguardedPorts(view, routes), ({ service }) => service)].map(([{ ID, Spec }, ports]) =>
+    newProblem('route-port-unguarded', ID, {
+      Severity: 'error',
+      Message: describeUnguarded(ports[0]!),
+      Remedy: 'Stop publishing the port, or limit it to the nodes themselves:',
+      Command: `shoal service update ${ports.map((one) => `--label-add ${closingLabel(one)}`).join(' ')} ${Spec!.Name}`,
+      Facts: { service: Spec!.Name, serviceID: ID },
     }),
   );
 }

@@ -3,6 +3,7 @@ import {
   type LabelMap,
   type LabelRow,
   labelRow,
+  labelsFrom,
   reachingNode,
   unknownLabelRefusal,
 } from '../../../model/labels/label-row.js';
@@ -86,6 +87,10 @@ export const backupLabels = {
     main,
     conflict: (_, spec) => whyNoBackups(spec),
     refusalOfName,
+    protection: {
+      storesOff: true,
+      kept: (_, { Labels }) => (Labels[main] === optedOut ? {} : labelsFrom(Labels, main)),
+    },
   }),
   repository: labelRow(`${main}.repository`, parseRepository, {
     flag: 'volume-backup-repository',
@@ -117,6 +122,13 @@ export const backupLabels = {
     help: "Run this command in the task's container and back up its output instead of the files, without a pause",
     example: 'pg_dump -U postgres -Fc app',
     main,
+    protection: {
+      // Excluded and direct paths are settings of a backup of files.
+      kept: (name, stored, { Labels }) =>
+        Labels[main] === optedOut || `${main}.direct` in Labels || `${main}.exclude` in Labels
+          ? {}
+          : labelsFrom(stored.Labels, name, `${main}.covers`),
+    },
   }),
   covers: labelRow(`${main}.covers`, matching(/^\/[^,]*(?:,\/[^,]*)*$/, 'absolute paths, separated by commas'), {
     help: "Mount paths whose data is in the backup command's output, or needs no backup, separated by commas",

@@ -1,4 +1,5 @@
 import * as features from '../../../features/planning.js';
+import { specAfterRollback } from '../../../model/labels/protections.js';
 import { type Explanation, explained, reason } from '../../../model/reasons/reasons.js';
 import { isReleaseUndecided, openReleaseOf, withFailedRelease } from '../../../model/service/release.js';
 import type { UpdateStatus } from '../../../model/types.js';
@@ -81,7 +82,7 @@ const planning = Object.values<FeaturePlanning>(features);
 /** Whether there is a previous spec, no other service has taken its published ports since, and no feature objects. */
 function canRollBack({ service, context }: ServiceReconciler): boolean {
   if (service.UpdateStatus?.Restart) return true;
-  const previous = service.PreviousSpec;
+  const previous = specAfterRollback(service);
   if (previous === null || context.ports.conflict(service.ID, previous.EndpointSpec)) return false;
   return !planning.some((one) => one.blocksRollback?.(context.view, service, previous));
 }
@@ -89,14 +90,15 @@ function canRollBack({ service, context }: ServiceReconciler): boolean {
 /** Of a restart, only that is undone: the user's last update was not at fault. */
 function rollBack(reconciler: ServiceReconciler, cause: Explanation): void {
   const { service, now } = reconciler;
+  const undone = { ...service, PreviousSpec: specAfterRollback(service) };
   const specs = service.UpdateStatus?.Restart
     ? withForceUpdate(service, forceUpdateOf(service) - 1)
     : {
-        Spec: service.PreviousSpec,
+        Spec: undone.PreviousSpec,
         PreviousSpec: null,
         PreviousSpecVersion: 0,
         RegistryAuth: service.PreviousRegistryAuth,
-        ...(Object.assign({}, ...planning.map((one) => one.afterRollback?.(service, now, cause.reasons))) as object),
+        ...(Object.assign({}, ...planning.map((one) => one.afterRollback?.(undone, now, cause.reasons))) as object),
       };
   const UpdateStatus = {
     ...updateInProgress(new Date(now).toISOString()),

@@ -315,13 +315,11 @@ describe('the check of data before a change', () => {
     });
   });
 
-  it('stops for a dropped volume, a changed directory, erased labels and a removed node', async () => {
+  it('stops for a dropped volume, a changed directory and a removed node', async () => {
     await api.deploy(mounting('shop_app', 'shop', { Type: 'bind', Source: '/srv/a' }));
     api.addTask('shop_app', 'node2');
-    await run('service update --volume-copies 1 shop_db');
     const lines = [
       'service update --mount-add type=bind,src=/srv/b,dst=/data shop_app',
-      'service update --label-rm shoal.volume.copies shop_db',
       'service update --mount-rm /data shop_db',
       'node rm --force node2',
     ];
@@ -405,14 +403,6 @@ describe('the check of data before a change', () => {
     await api.deploy(mounting('shop_db', 'shop', { Source: 'shop_new', Target: '/data/' }));
     await run(problems()[0]!.Command);
     assert.deepEqual([problems(), mountsIn(service().Spec).map(sourceOfMount)], [[], ['shop_data']]);
-  });
-
-  it('reports backup labels that a whole specification has erased, also before the first backup', async () => {
-    await api.label();
-    await api.label({});
-    assert.match((await api.shoal('status')).out, /A change has disabled/);
-    await api.label();
-    assert.doesNotMatch((await api.shoal('status')).out, /A change has disabled/);
   });
 
   it("backs up the volume of a renamed stack, and stops before the cluster's backups end", async () => {

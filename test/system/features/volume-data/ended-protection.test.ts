@@ -31,10 +31,10 @@ describe('a change that ends backups or copies', () => {
     assert.doesNotMatch((await api.call('GET', '/shoal/status', undefined, viewer)).text, /cannot be backed up/);
   });
 
-  it('says so in updates, rollbacks and dry runs, while other changes say nothing', async () => {
+  it('says so in updates and dry runs, while other changes say nothing', async () => {
     assert.equal(await warningsOf('update --volume-copies 1 --volume-backup-command dump'), '');
     assert.match(
-      await warningsOf('rollback'),
+      await warningsOf('update --volume-copies off --volume-backup-command off'),
       /disables the dumps of shop_db.*\n.*disables the standby copies of shop_db/,
     );
     assert.match(await warningsOf('update --dry-run --volume-backup manual'), /disables the scheduled backups/);
@@ -72,13 +72,6 @@ describe('a change that ends backups or copies', () => {
         (await api.call('POST', `/shoal/stacks/shop/deploy${query}`, request)).text,
         /disables the backups of shop_db/,
       );
-  });
-
-  it('is announced by an update that may be rolled back automatically', async () => {
-    assert.match(
-      await warningsOf('update --volume-copies 1 --env-add A=1 --update-failure-action rollback'),
-      /automatic rollback disables the standby copies/,
-    );
   });
 
   it('stays in the status and the metrics for a week, or until the owner opts out', async () => {

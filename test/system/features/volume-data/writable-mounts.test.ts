@@ -161,7 +161,7 @@ describe('writable mounts without a plain named volume', () => {
     await deployApp([bind], { ...backupLabelsOf(), ...managed });
     lead();
     assert.deepEqual(api.records[0]!.Volumes, [directory]);
-    await deployApp([bind], backupLabelsOf());
+    await deployApp([bind], { ...backupLabelsOf(), 'shoal.volume.directories': 'off' });
     lead();
     assert.ok(!api.records[0]!.Volumes.includes(directory));
   });

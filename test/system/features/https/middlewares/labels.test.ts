@@ -112,8 +112,8 @@ describe("the middlewares of Shoal's labels", () => {
       assert.match((await api.create('shop', { host, ...labels })).text, message);
   });
 
-  it('warn of a published port that bypasses authentication', async () => {
+  it('refuse a published port that bypasses authentication', async () => {
     const more = { EndpointSpec: { Ports: [{ TargetPort: 80, PublishedPort: 8080 }] } };
-    assert.match((await api.create('shop', guarded, { more })).text, /clients bypass forward authentication/);
+    assert.match((await api.create('shop', guarded, { more })).text, /port 80 to everyone, which bypasses/);
   });
 });

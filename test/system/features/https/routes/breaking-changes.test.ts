@@ -248,7 +248,7 @@ describe('a change to a site that works', () => {
         403,
       );
 
-      accepted(await deploy({ web: { host: 'a.test' } }, { as }));
+      accepted(await deploy({ web: { host: 'a.test', passwords: 'off' } }, { as }));
       assert.equal(blocksRollback(), false);
       accepted(await cluster.call('DELETE', '/secrets/shop_users', undefined, as));
       assert.equal(blocksRollback(), true);

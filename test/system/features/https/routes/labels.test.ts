@@ -143,14 +143,9 @@ describe('the labels shoal.http.*', () => {
     assert.match((await api.create('shop', { host: 'a.test' }, job)).body.message, /cannot be used for jobs/);
   });
 
-  it('warn of ways round a password', async () => {
-    const more = { EndpointSpec: { Ports: [{ TargetPort: 80, PublishedPort: 8080 }] } };
-    const { Warnings } = (await api.create('shop', { host: 'a.test', passwords: 'users', plain: 'serve' }, { more }))
-      .body;
-    assert.match(
-      Warnings.join('\n'),
-      /shop also publishes its port 80, .*\na\.test uses basic authentication without TLS/,
-    );
+  it('warn of a password without TLS', async () => {
+    const { Warnings } = (await api.create('shop', { host: 'a.test', passwords: 'users', plain: 'serve' })).body;
+    assert.match(Warnings.join('\n'), /a\.test uses basic authentication without TLS/);
   });
 
   it('have flags, and lines in service inspect --pretty', async () => {
