@@ -35,6 +35,7 @@ tags:
   - name: Deployments from git
   - name: Volumes
   - name: Volume backups
+  - name: Trash
   - name: Settings
   - name: Access tokens and sessions
   - name: Cluster backup and restore
@@ -3529,6 +3530,103 @@ paths:
             application/json:
               schema:
                 $ref: "#/components/schemas/BackupCheckInfo"
+        "401":
+          $ref: "#/components/responses/Unauthorized"
+        "403":
+          $ref: "#/components/responses/Forbidden"
+        default:
+          $ref: "#/components/responses/Error"
+  /shoal/trash:
+    get:
+      operationId: listTrash
+      tags:
+        - Trash
+      summary: List what was removed and can be restored
+      description: "Required role: view."
+      x-required-role: view
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/TrashList"
+        "401":
+          $ref: "#/components/responses/Unauthorized"
+        "403":
+          $ref: "#/components/responses/Forbidden"
+        default:
+          $ref: "#/components/responses/Error"
+    delete:
+      operationId: emptyTrash
+      tags:
+        - Trash
+      summary: Delete all of the caller's entries permanently
+      description: "Required role: operate."
+      x-required-role: operate
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/TrashResult"
+        "401":
+          $ref: "#/components/responses/Unauthorized"
+        "403":
+          $ref: "#/components/responses/Forbidden"
+        default:
+          $ref: "#/components/responses/Error"
+  /shoal/trash/{id}/restore:
+    post:
+      operationId: restoreFromTrash
+      tags:
+        - Trash
+      summary: Restore an entry; of several with one name, the newest
+      description: "Required role: operate."
+      x-required-role: operate
+      parameters:
+        - name: id
+          in: path
+          description: Name, ID or ID prefix of the entry
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/TrashResult"
+        "401":
+          $ref: "#/components/responses/Unauthorized"
+        "403":
+          $ref: "#/components/responses/Forbidden"
+        default:
+          $ref: "#/components/responses/Error"
+  /shoal/trash/{id}:
+    delete:
+      operationId: deleteFromTrash
+      tags:
+        - Trash
+      summary: Delete an entry permanently; of several with one name, all
+      description: "Required role: operate."
+      x-required-role: operate
+      parameters:
+        - name: id
+          in: path
+          description: Name, ID or ID prefix of the entry
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/TrashResult"
         "401":
           $ref: "#/components/responses/Unauthorized"
         "403":
@@ -9043,6 +9141,64 @@ components:
         - ID
         - Name
         - Partial
+    TrashEntry:
+      type: object
+      properties:
+        ID:
+          type: string
+        Name:
+          type: string
+        Kind:
+          type: string
+          description: such as stack, service, secret, config or network
+        RemovedAt:
+          type: string
+        Stack:
+          type: string
+        Node:
+          type: string
+          description: "the name of the node that has it; empty: it is part of the cluster's state"
+        SizeBytes:
+          type: integer
+          format: int64
+          description: "absent: not known"
+        ExpiresAt:
+          type: string
+          description: "empty: it is kept for now, because it may be the last copy of data in use"
+        Contents:
+          type: array
+          description: the names of its parts, if it has several
+          items:
+            type: string
+      required:
+        - ID
+        - Name
+        - Kind
+        - RemovedAt
+    TrashList:
+      type: object
+      properties:
+        Entries:
+          type: array
+          description: the newest first
+          items:
+            $ref: "#/components/schemas/TrashEntry"
+      required:
+        - Entries
+    TrashResult:
+      type: object
+      properties:
+        Entries:
+          type: array
+          description: what was restored or deleted
+          items:
+            $ref: "#/components/schemas/TrashEntry"
+        Warnings:
+          type: array
+          items:
+            type: string
+      required:
+        - Entries
     UlimitInput:
       type: object
       properties:

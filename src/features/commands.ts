@@ -16,6 +16,7 @@ export { nodeSetupCommands, swarmSetupCommands } from './server-setup/commands.j
 export { settingsCommands } from './settings/commands.js';
 export { projectCommands, stackCommands } from './stacks/commands.js';
 export { execCommands } from './task-access/commands.js';
+export { trashCommands } from './trash/commands.js';
 export { usageCommands } from './usage/commands.js';
 export { backupCommands } from './volume-data/backups/commands.js';
 export { drainCommands, volumeDataCommands } from './volume-data/commands.js';

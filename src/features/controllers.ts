@@ -24,6 +24,7 @@ export { createReleaseWatchController } from './releases/watch/controller.js';
 export { createScheduleController } from './schedules/controller.js';
 export { createStackHistoryController } from './stacks/controller.js';
 export { createDeploymentOutcomeController } from './stacks/history/outcome-controller.js';
+export { createTrashController } from './trash/controller.js';
 export { createBackupController } from './volume-data/backups/controller.js';
 export { createPasswordRotationController } from './volume-data/backups/passwords/controller.js';
 export { createBackupCheckController } from './volume-data/backups/verification/controller.js';

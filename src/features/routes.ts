@@ -19,6 +19,7 @@ export { stackRoutes } from './stacks/routes.js';
 export { copyRoutes } from './task-access/copy/routes.js';
 export { portForwardRoutes } from './task-access/port-forward/routes.js';
 export { execRoutes } from './task-access/routes.js';
+export { trashRoutes } from './trash/routes.js';
 export { usageRoutes } from './usage/routes.js';
 export { volumeBackupRoutes } from './volume-data/backups/routes.js';
 export { backupCheckRoutes } from './volume-data/backups/verification/routes.js';

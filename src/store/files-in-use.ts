@@ -28,7 +28,7 @@ export function checkFileUnused(
   });
 }
 
-function fileIDs(service: Service, kind: 'Secret' | 'Config'): string[] {
+export function fileIDs(service: Service, kind: 'Secret' | 'Config'): string[] {
   const containers = [service.Spec?.TaskTemplate, service.CanaryStatus?.StableSpec].flatMap(
     (spec) => spec?.ContainerSpec ?? [],
   );

@@ -85,6 +85,7 @@ export const kinds: { readonly [K in ObjectKind]: Kind<ObjectTypes[K]> } = {
   PasswordRotation: { word: 'password rotation', onlyByAdmins: 'seen' },
   GitSource: { word: 'git source', stackOf: ({ ID }) => ID, onlyByAdmins: false },
   GitLog: { word: 'log of a git run', stackOf: ({ Stack }) => Stack, onlyByAdmins: false },
+  TrashedObject: { word: 'entry of the trash', stackOf: ({ Stack }) => Stack, onlyByAdmins: false },
   NodePaths: { word: 'report of host paths', onlyByAdmins: 'seen' },
 };
 

@@ -4,7 +4,7 @@ import { messageOf, outOfSequenceText } from '../model/errors.js';
 import { isUnexplainedLoss, wasSilenced } from '../model/node/mass-silence.js';
 import { withReturn } from '../model/node/probation.js';
 import { ingressPortKeys } from '../model/service/published-ports.js';
-import type { Node, Operation, Service, Transaction } from '../model/types.js';
+import type { Node, Operation, Service, Transaction, TrashedObject } from '../model/types.js';
 import { checkFileUnused } from './files-in-use.js';
 import { type ObjectKind, type ObjectTypes, objectKinds } from './kinds.js';
 import { mergeNodeReport, mergeTaskStatus } from './merge-status.js';
@@ -12,6 +12,7 @@ import { allocateNumber, checkNetworkUnused, checkSubnetFree, recordSubnets } fr
 import { type Rejection, reject, TransactionRejected } from './rejection.js';
 import { StagedChanges } from './staged-changes.js';
 import type { ObjectTables } from './tables.js';
+import { trashedObjectOf } from './trashed-objects.js';
 import type { ApplyResult, Change } from './view.js';
 
 /**
@@ -26,7 +27,13 @@ export function applyTransaction(
   const staged = new StagedChanges(tables);
   for (const [at, operation] of transaction.Operations.entries()) {
     try {
+      const trashed = operation.ToTrash ? trashedObjectOf(staged, transaction, operation) : undefined;
       applyOperation(staged, index, transaction.Time, operation);
+      if (trashed)
+        staged.put(
+          'TrashedObject',
+          initialisedObject(staged, 'TrashedObject', trashed, index, transaction.Time) as TrashedObject,
+        );
     } catch (error) {
       // any other error comes from a malformed transaction, and is the same on every manager
       const rejection: Rejection =

@@ -44,6 +44,7 @@ const layerOfList: Record<string, string> = {
   'change-reviews.ts': 'api',
   'service-writes.ts': 'manager',
   'cluster-writes.ts': 'api',
+  'trash-sources.ts': 'api',
   'daemon.ts': 'daemon',
   'commands.ts': 'cli',
   'cluster-flags.ts': 'cli',

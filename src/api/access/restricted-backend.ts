@@ -1,6 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Logger } from 'winston';
-import { claimsVersionOf, reserveReleasedClaims, serializeNewClaims } from '../../manager/access/claims.js';
+import {
+  claimingKinds,
+  claimsVersionOf,
+  reserveReleasedClaims,
+  serializeNewClaims,
+} from '../../manager/access/claims.js';
 import { isOutOfSequence } from '../../manager/replicated-store/optimistic-updates.js';
 import { noClaims } from '../../model/events/claims.js';
 import { nodeNameByID } from '../../model/node/node-names.js';
@@ -83,7 +88,8 @@ function restrictManager(
       const signed = Operations.map((operation) => withLabelOrigin(operation, caller, manager.view))
         .map((operation) => withPrivateAlias(operation, caller, manager.view))
         .map((operation) => withGivenRecord(operation, caller, manager.view))
-        .map((operation) => withLastChange(operation, lastChange));
+        .map((operation) => withLastChange(operation, lastChange))
+        .map((operation) => (isRehearsal ? operation : withRemovalToTrash(operation)));
       if (!isRehearsal) signed.push(...reserveReleasedClaims(manager.view, signed, lastChange.At, isFree));
       const claimsVersion = claimsVersionOf(manager.view);
       const checks = isRehearsal || caller.stack === '' ? [] : serializeNewClaims(manager.view, signed);
@@ -126,6 +132,12 @@ function restrictManager(
     },
   };
   return restricted;
+}
+
+/** A deployment also drops the oldest entries of its stack's history, which nobody has removed. */
+function withRemovalToTrash(operation: OperationInit): OperationInit {
+  const isKept = operation.Action === 'remove' && claimingKinds.some((kind) => kind === operation.Kind);
+  return isKept ? { ...operation, ToTrash: true } : operation;
 }
 
 /** Events say who made a change too, but only the newest are kept. */

@@ -220,6 +220,12 @@ export const commandExamples: Readonly<Record<string, Readonly<Record<string, st
     'Find the services that use the most memory': 'shoal top --sort memory',
     'Show the tasks of one service': 'shoal top web',
   },
+  'shoal trash empty': {
+    'Delete one entry permanently': 'shoal trash empty shop',
+    'Delete everything in the trash permanently': 'shoal trash empty',
+  },
+  'shoal trash ls': { 'Show what can be restored': 'shoal trash ls' },
+  'shoal trash restore': { 'Undo "shoal stack rm shop"': 'shoal trash restore shop' },
   'shoal upgrade': {
     'After installing a new version on this machine, preview the upgrade': 'shoal upgrade --all --dry-run',
     'Upgrade all nodes': 'shoal upgrade --all',

@@ -6,7 +6,7 @@ export type HelpTopics = Readonly<Record<string, string>>;
 
 /** The commands that `shoal --help` lists. */
 export const commandTopics: HelpTopics = {
-  'Deploy applications': 'deploy stack git service secret config volume network route certificate',
+  'Deploy applications': 'deploy stack git service secret config volume network route certificate trash',
   'Monitor and troubleshoot': 'status ps logs dashboard top events doctor notify',
   'Work with running services': 'exec run cp port-forward',
   'Manage the cluster': 'swarm node upgrade token system',

@@ -6,7 +6,7 @@ import { removeEntry } from './history/entries.js';
 
 const stackKinds = ['Service', 'Network', 'Secret', 'Config'] as const;
 
-/** Removes the history of a stack with the last of its objects. Clients remove a stack object by object, and tell nobody when they are done. */
+/** Moves the history of a stack to the trash with the last of its objects. Clients remove a stack object by object, and tell nobody when they are done. */
 export const createStackHistoryController: FeatureController = () => {
   /** The stacks that may have a history and nothing else. Undefined: any, for all that a new leader knows. */
   let doubtful: Set<string> | undefined;
@@ -25,7 +25,9 @@ export const createStackHistoryController: FeatureController = () => {
       const deployments = [...view.list('Deployment')].filter((one) => doubtful?.has(stackOf(one)) ?? true);
       const empty = emptyStacks(view, deployments);
       doubtful = empty; // the plan may fail
-      const Operations = deployments.filter((deployment) => empty.has(stackOf(deployment))).map(removeEntry);
+      const Operations = deployments
+        .filter((deployment) => empty.has(stackOf(deployment)))
+        .map((deployment) => ({ ...removeEntry(deployment), ToTrash: true }));
       const Time = new Date(now).toISOString();
       return { transactions: Operations.length === 0 ? [] : [{ Operations, Origin: 'stacks', Time }] };
     },

@@ -11,6 +11,7 @@ import { hasOwnPlace, uploadDigestsOf } from '../../model/volume/project-mounts.
 import { blobDigest } from '../../model/volume/upload-format.js';
 import { callOnce, unaryHandler } from '../../security/grpc-calls.js';
 import type { IdentityOf } from '../../security/identity.js';
+import { trashedSpecs } from '../../store/restorable-specs.js';
 import type { Commit, View } from '../../store/view.js';
 import { blobBatch_count } from './blob-packs.js';
 import type { UploadStore } from './upload-store.js';
@@ -214,7 +215,7 @@ const lostUploads = (stack: string) =>
     `no reachable manager has the uploaded files of stack ${stack}; deploy them again from the project`,
   );
 
-/** The digests of uploads by stack. `current`: of services and unfinished tasks. `all`: then those that a rollback may need, the newest first. */
+/** The digests of uploads by stack. `current`: of services and unfinished tasks. `all`: then those that a rollback or the trash may need, the newest first. */
 export function usedUploads(view: View, which: 'current' | 'all'): Map<string, Set<string>> {
   const used = new Map<string, Set<string>>();
   const add = (spec: Pick<ServiceSpec, 'Labels' | 'TaskTemplate'> | null | undefined) => {
@@ -230,5 +231,6 @@ export function usedUploads(view: View, which: 'current' | 'all'): Map<string, S
   for (const { PreviousSpec, Release } of view.list('Service')) [PreviousSpec, Release?.FormerSpec].forEach(add);
   for (const { Content } of [...view.list('Deployment')].reverse())
     for (const { Spec } of Content?.Services ?? []) add(Spec);
+  for (const spec of trashedSpecs(view)) add(spec);
   return used;
 }

@@ -7,6 +7,7 @@ import { clusterOperations } from './operations/cluster.js';
 import { gitOperations } from './operations/git.js';
 import { monitoringOperations } from './operations/monitoring.js';
 import { serviceOperations } from './operations/services.js';
+import { trashOperations } from './operations/trash.js';
 import { volumeOperations } from './operations/volumes.js';
 import { type Fields, flag, text } from './schema.js';
 
@@ -28,6 +29,7 @@ export function describeEndpoints(): Endpoint[] {
     ...serviceOperations,
     ...gitOperations,
     ...volumeOperations,
+    ...trashOperations,
     ...clusterOperations,
   };
   const endpoints = Object.entries(groups).flatMap(([group, operations]) =>

@@ -6,7 +6,7 @@ export const expectedAccess: Record<RouteAccess, string> = {
     GET /_ping, HEAD /_ping, GET /shoal/ui, HEAD /shoal/ui, GET /shoal/ui/, HEAD /shoal/ui/, GET /shoal/ui/{file}, HEAD /shoal/ui/{file},
     GET /shoal/session, POST /shoal/session, DELETE /shoal/session`,
   viewers: `
-    GET /shoal/events, GET /shoal/stacks/{name}/history/diff,
+    GET /shoal/trash, GET /shoal/events, GET /shoal/stacks/{name}/history/diff,
     GET /info, GET /version, GET /events, GET /nodes, GET /nodes/{id}, GET /services, GET /services/{id}, GET /services/{id}/logs,
     GET /shoal/services/{id}/replicas, GET /shoal/stacks/{name}/compose, GET /tasks, GET /tasks/{id}, GET /tasks/{id}/logs, GET /secrets,
     GET /secrets/{id}, GET /configs, GET /configs/{id}, GET /networks, GET /networks/{id}, GET /shoal/volumes, GET /shoal/volumes/{id},
@@ -17,6 +17,7 @@ export const expectedAccess: Record<RouteAccess, string> = {
     GET /shoal/daemon, GET /shoal/networks/verify, GET /shoal/metrics, HEAD /shoal/metrics, GET /shoal/healthz, HEAD /shoal/healthz,
     GET /shoal/readyz, HEAD /shoal/readyz, GET /shoal/status/node`,
   operators: `
+    POST /shoal/trash/{id}/restore, DELETE /shoal/trash, DELETE /shoal/trash/{id},
     POST /shoal/stacks/{name}/project, POST /shoal/stacks/{name}/files,
     POST /shoal/stacks/{name}/stop, POST /shoal/stacks/{name}/start, POST /shoal/stacks/{name}/restart,
     POST /shoal/stacks/{name}/maintenance/on, POST /shoal/stacks/{name}/maintenance/off,

@@ -40,6 +40,19 @@ export const serviceScenarios: Scenarios = {
     await call(`POST /shoal/tasks/${[...cluster.store.list('Task')][0]!.ID}/stop`);
   },
 
+  async 'the trash'({ use }) {
+    const cluster = await new StackCluster(1).start();
+    const call = use(cluster.api);
+    for (const Name of ['a', 'b', 'c']) {
+      await cluster.api.call('POST', '/secrets/create', { Name, Data: 'eA==' });
+      await cluster.api.call('DELETE', `/secrets/${Name}`);
+    }
+    await call('GET /shoal/trash');
+    await call('POST /shoal/trash/a/restore');
+    await call('DELETE /shoal/trash/b');
+    await call('DELETE /shoal/trash');
+  },
+
   async git({ connect, defer }) {
     const cluster = await new GitCluster(1).start();
     defer(() => cluster.stop());

@@ -1,0 +1,7 @@
+import type { TrashSource } from '../api/objects/trash-source.js';
+import { objectTrash } from './trash/objects/source.js';
+
+/** What the trash has. A restore is planned in this order. */
+export const trashSources: readonly TrashSource[] = [
+  objectTrash, // first: services exist before their data comes back
+];

@@ -1,0 +1,41 @@
+import { encode } from '../model/encoding/codec.js';
+import { stackOf } from '../model/service/stack-label.js';
+import type { Operation, Service, Transaction, TrashedObject } from '../model/types.js';
+import { referencedNetworkIDs } from './networks.js';
+import type { StagedChanges } from './staged-changes.js';
+
+/** In the order of a restore: each kind refers only to those before it. */
+export const trashedKinds = ['Secret', 'Config', 'Network', 'Service', 'Deployment'] as const;
+export type TrashedKind = (typeof trashedKinds)[number];
+
+/**
+ * What the trash keeps of the object that `operation` is about to remove. The store makes it, so that a removal stays a small entry of the log, and
+ * of two simultaneous removals exactly one ends their stack.
+ */
+export function trashedObjectOf(
+  staged: StagedChanges,
+  { Operations, Actor }: Transaction,
+  { Action, Kind, ID }: Operation,
+): TrashedObject | undefined {
+  const kind = trashedKinds.find((one) => one === Kind);
+  const object = kind && staged.get(kind, ID);
+  if (Action !== 'remove' || !kind || !object) return undefined;
+  const Stack = stackOf(object);
+  const IsPruned = Operations.some(({ Deployment }) => Deployment);
+  const hasServices = [...staged.list('Service')].some((one) => one !== object && stackOf(one) === Stack);
+  const networkIDs = kind === 'Service' ? referencedNetworkIDs(object as Service) : [];
+  const networks = networkIDs.flatMap((id) => staged.get('Network', id) ?? []);
+  return {
+    ID,
+    Version: null,
+    CreatedAt: '',
+    UpdatedAt: '',
+    Stack,
+    TokenName: Actor?.Kind === 'token' ? Actor.Name : '',
+    SizeBytes: encode(kind, object).length,
+    IsPruned,
+    IsStackEmpty: Stack !== '' && !IsPruned && !hasServices,
+    NetworkNames: Object.fromEntries(networks.map((one) => [one.ID, one.Spec!.Name])),
+    [kind]: object,
+  };
+}
