@@ -16,7 +16,7 @@ const allowedParameters: ReadonlyMap<string, RegExp> = new Map([
     .split(' ')
     .map((name) => [name, anyValue] as const),
   ['networkmode', /^(?:default|none)$/],
-  ['remote', /^https:\/\//], // for other Git URLs, the engine would use the node's SSH keys
+  ['remote', /^(?:https:\/\/|client-session$)/], // for other Git URLs, the engine would use the node's SSH keys
 ]);
 /** Docker's client sends all parameters. */
 const unsetValues = ['', '0', 'null', '[]'];

@@ -10,7 +10,7 @@ import { stackServiceName } from '../../../model/service/stack-service-name.js';
 import { sha256Hex } from '../../../model/sha256.js';
 import type { GitBuild } from '../../../model/types.js';
 import { getStackServices } from '../../stacks/cli/apply/stack-objects.js';
-import { listBuildContext } from '../../stacks/cli/build/build-context.js';
+import { readBuildContext } from '../../stacks/cli/build/build-context.js';
 import { type BuiltImage, buildImages, defaultDockerfile } from '../../stacks/cli/build/build-images.js';
 import type { RepositoryFiles } from './repository-files.js';
 
@@ -50,8 +50,9 @@ async function digestOfContext({ directory }: Project, build: ComposeBuild, file
   const top = resolve(directory, context);
   const path = resolve(top, dockerfile);
   for (const one of [top, path, `${path}.dockerignore`, `${top}/.dockerignore`]) files.requireInside(one);
-  const { names, added } = await listBuildContext(top, dockerfile, inline, new GitFiles({}));
-  return [added, files.digestOf(top, names)];
+  // The classic builder reads no file that BuildKit does not.
+  const read = await readBuildContext(top, { dockerfile, inline, builder: 'buildkit' }, new GitFiles({}));
+  return [read.dockerfile.content, files.digestOf(top, read.names)];
 }
 
 interface BuildInputs {

@@ -48,7 +48,7 @@ describe("builds with a stack's access token", () => {
   });
 
   it("reach the engine with the stack's label and cache mounts, and only with checked parameters", async () => {
-    await expectStatus(200, '/build?t=shop-web&version=2&cgroupparent=&target=a;b=c');
+    await expectStatus(200, '/build?t=shop-web&version=2&remote=client-session&cgroupparent=&target=a;b=c');
     const { url } = engine.requests.findLast(({ method }) => method === 'POST')!;
     assert.doesNotMatch(url, /;|cgroupparent/);
     assert.match(decodeURIComponent(url), /"shoal.build":"shop".*"BUILDKIT_CACHE_MOUNT_NS":"shop"/);

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import { packBuildContext } from '../../../../src/features/stacks/cli/build/build-context.js';
+import { packBuildContext, readBuildContext } from '../../../../src/features/stacks/cli/build/build-context.js';
 import { BuildOutput } from '../../../../src/features/stacks/cli/build/build-output.js';
+import type { Builder } from '../../../../src/features/stacks/cli/build/dockerignore.js';
 import { encode } from '../../../../src/model/encoding/codec.js';
 import { readTar } from '../../../../src/model/encoding/read-tar.js';
 
@@ -16,8 +17,10 @@ describe('the context of a build', () => {
   };
   after(() => rmSync(directory, { recursive: true, force: true }));
 
+  const read = (dockerfile: string, inline?: string, builder: Builder = 'classic') =>
+    readBuildContext(join(directory, 'app'), { dockerfile, inline, builder });
   const packed = async (dockerfile: string, inline?: string) => {
-    const context = await packBuildContext(join(directory, 'app'), dockerfile, inline);
+    const context = await packBuildContext(await read(dockerfile, inline));
     const files: Record<string, string> = {};
     await readTar(context.archive, async ({ name, type }, content) => {
       const data = await buffer(content);
@@ -25,24 +28,66 @@ describe('the context of a build', () => {
     });
     return { dockerfile: context.dockerfile, files };
   };
+  const paths = ['.env', 'a/b/x.env', 'a/b/y.go', 'a/z.go', 'ab'];
 
-  it('is without what .dockerignore names, but always with the Dockerfile', async () => {
+  beforeEach(() => {
+    rmSync(join(directory, 'app'), { recursive: true, force: true });
+    for (const name of paths) write(`app/${name}`, name);
     write('app/Dockerfile', 'FROM a');
-    write('app/.dockerignore', 'Dockerfile\nnode_modules\n**/*.log\n!keep/this.log\nkeep\n!keep/this.log');
-    for (const name of ['main.js', 'node_modules/a/index.js', 'x/y.log', 'keep/this.log', 'keep/other'])
-      write(`app/${name}`, name);
-    const { dockerfile, files } = await packed('Dockerfile');
-    assert.equal(dockerfile, 'Dockerfile');
-    assert.deepEqual(Object.keys(files).sort(), ['.dockerignore', 'Dockerfile', 'keep/this.log', 'main.js']);
   });
 
-  it('has a Dockerfile that is elsewhere, or in the compose file', async () => {
+  for (const [rules, ignored, builder = 'buildkit'] of [
+    ['**.env', '.env a/b/x.env'],
+    ['**/.env', '.env'],
+    ['*.env', '.env'],
+    ['\uFEFF/a/b/ \r\n#ab\n', 'a/b/x.env a/b/y.go'],
+    ['a**', 'a/b/x.env a/b/y.go a/z.go ab'],
+    ['a/**/[[:lower:]].g?\n! ./a/z.go', 'a/b/y.go'],
+    ['a/*/[^x]\\.go\nAB\n{ab}\n*]', 'a/b/y.go'],
+    ['a\n!a/z.go\na', 'a/b/x.env a/b/y.go'],
+    ['a\n!**/*.go', 'a/b/x.env'],
+    ['a\n!**/*.go', 'a/b/x.env a/b/y.go a/z.go', 'classic'],
+  ] as const)
+    it(`of ${builder} with the rules ${JSON.stringify(rules)} lacks ${ignored}`, async () => {
+      write('app/.dockerignore', rules);
+      const { names } = await read('Dockerfile', undefined, builder);
+      assert.equal(paths.filter((path) => !names.includes(path)).join(' '), ignored);
+    });
+
+  it("follows the Dockerfile's own rules, and has the parents of an exception", async () => {
+    write('app/.dockerignore', 'a');
+    write('app/Dockerfile.dockerignore', '*\n!a/b/y.go');
+    assert.deepEqual((await read('Dockerfile')).names, ['a', 'a/b', 'a/b/y.go']);
+  });
+
+  it('of BuildKit has no content of a file that a later rule for its directory ignores', async () => {
+    write('app/.dockerignore', 'a\n!a/z.go\na');
+    const { files } = await read('Dockerfile', undefined, 'buildkit');
+    assert.deepEqual(await Array.fromAsync(files(['a/z.go', 'ab']), ({ size }) => size), [0, 2]);
+  });
+
+  it('is refused if a pattern is invalid', async () => {
+    for (const rules of ['[a', '!', '!/', 'a\\']) {
+      write('app/.dockerignore', rules);
+      await assert.rejects(read('Dockerfile'), /app\/\.dockerignore: the pattern .* is invalid/);
+    }
+  });
+
+  it('has an ignored Dockerfile under a name that the classic builder deletes', async () => {
+    write('app/.dockerignore', '*\n!ab');
+    const { dockerfile, files } = await packed('Dockerfile');
+    assert.deepEqual(files, { [dockerfile]: 'FROM a', '.dockerignore': `.dockerignore\n${dockerfile}\n`, ab: 'ab' });
+  });
+
+  it('has a Dockerfile that is elsewhere, behind a link, or in the compose file', async () => {
+    write('app/.dockerignore', 'a');
     write('other/web.Dockerfile', 'FROM b');
-    const elsewhere = await packed('../other/web.Dockerfile');
-    assert.equal(elsewhere.files[elsewhere.dockerfile], 'FROM b');
+    symlinkSync('a/z.go', join(directory, 'app/linked'));
+    const [elsewhere, linked] = [await packed('../other/web.Dockerfile'), await packed('linked')];
+    assert.deepEqual([elsewhere.files[elsewhere.dockerfile], linked.files[linked.dockerfile]], ['FROM b', 'a/z.go']);
     const inline = await packed('Dockerfile', 'FROM c');
     assert.equal(inline.files[inline.dockerfile], 'FROM c');
-    assert.match(inline.files['.dockerignore'] ?? '', /^node_modules$[\s\S]*^\.dockerfile\.shoal$/m);
+    assert.equal(inline.files['.dockerignore'], 'a\n.dockerfile.shoal\n');
   });
 
   it('names the file that is missing', async () => {

@@ -1,142 +1,161 @@
-import { createReadStream } from 'node:fs';
+import { createReadStream, type Dirent } from 'node:fs';
 import { lstat, readdir, readFile } from 'node:fs/promises';
-import { isAbsolute, join, relative, resolve, sep } from 'node:path';
-import type { Readable } from 'node:stream';
+import { join, relative, resolve, sep } from 'node:path';
+import { Readable } from 'node:stream';
 import { CliError } from '../../../../cli/base/errors.js';
 import { GitFiles } from '../../../../cli/base/files/git-files.js';
 import { describeAsOnLinux, LinuxView, withLF } from '../../../../cli/base/files/linux-view.js';
 import { tarSize } from '../../../../model/encoding/tar-size.js';
 import type { AddTarEntry } from '../../../../model/encoding/write-tar.js';
+import { messageOf } from '../../../../model/errors.js';
 import { fileErrorMessage } from '../../../../model/text-files.js';
+import { type Builder, Dockerignore, type Verdict } from './dockerignore.js';
 
-/** What the context is sent with when its Dockerfile is not one of its files. */
+const ignoreFileName = '.dockerignore';
+/** What an archive has as its Dockerfile, when that is not one of the context's files. */
 const addedDockerfile = '.dockerfile.shoal';
 
 export interface BuildContext {
-  /** As the engine takes it. */
-  archive: Readable;
-  /** The name of the Dockerfile within it. */
-  dockerfile: string;
+  directory: string;
+  /** The paths that .dockerignore leaves in the directory, each after its parent, in the order of their bytes. */
+  names: string[];
+  /** `name`: relative to the directory, if it is a regular file among `names`. */
+  dockerfile: { content: string; name: string | undefined };
+  /** Describes some of `names`. Sockets, pipes and devices are left out. */
+  files(names: readonly string[]): AsyncIterable<ContextFile>;
 }
 
-/** `names`: the paths in the directory, each after its parent. `added`: further files, with their contents. */
-type ContextFiles = Pick<BuildContext, 'dockerfile'> & { names: string[]; added: Record<string, string> };
+export interface ContextFile {
+  name: string;
+  type: 'file' | 'directory' | 'symlink';
+  mode: number;
+  mtime_ms: number;
+  size: number;
+  linkname?: string;
+  open(): Readable;
+}
 
-/**
- * Packs a directory without what its .dockerignore names. `dockerfile` is a path relative to it; `inline` is the content of one instead. Throws `CliError`
- * if a file cannot be read; errors of later ones end the archive.
- */
-export async function packBuildContext(
+/** `dockerfile` is a path relative to the directory; `inline` is the content of one instead. Throws `CliError` if a file cannot be read. */
+export async function readBuildContext(
   directory: string,
-  dockerfile: string,
-  inline: string | undefined,
+  { dockerfile, inline, builder }: { dockerfile: string; inline?: string | undefined; builder: Builder },
   git = new GitFiles(process.env),
 ): Promise<BuildContext> {
-  const { names, added, dockerfile: name } = await listBuildContext(directory, dockerfile, inline, git);
-  return { archive: await pack(directory, new LinuxView(git, directory), names, added), dockerfile: name };
+  const path = resolve(directory, dockerfile);
+  const content = inline ?? (await readText(path, git));
+  const ownRules = inline === undefined ? await readRules(`${path}${ignoreFileName}`) : undefined;
+  const rules = ownRules ?? (await readRules(join(directory, ignoreFileName))) ?? new Dockerignore('');
+  const names = await listNames(directory, rules, builder);
+  const name = relative(directory, path).replaceAll(sep, '/');
+  const isListed = inline === undefined && names.includes(name) && (await lstat(path)).isFile();
+  const view = new LinuxView(git, directory);
+  const isWithheld = (one: string) => builder === 'buildkit' && rules.withholds(one);
+  return {
+    directory,
+    names,
+    dockerfile: { content, name: isListed ? name : undefined },
+    files: (wanted) => describeFiles(directory, view, wanted, isWithheld),
+  };
 }
 
-/** What `packBuildContext` packs. */
-export async function listBuildContext(
-  directory: string,
-  dockerfile: string,
-  inline: string | undefined,
-  git: GitFiles,
-): Promise<ContextFiles> {
-  const path = resolve(directory, dockerfile);
-  const inner = relative(directory, path); // absolute if it is on another drive
-  const isInside = inline === undefined && !inner.startsWith('..') && !isAbsolute(inner);
-  const content = inline ?? (await readText(path, git));
-  const name = isInside ? inner.split(sep).join('/') : addedDockerfile;
-  const ignoreFile =
-    (await readIfExists(`${path}.dockerignore`)) ?? (await readIfExists(join(directory, '.dockerignore')));
-  const isIgnored = await createFilter(ignoreFile ?? '', name);
-  const added: Record<string, string> = isInside
-    ? {}
-    : {
-        [addedDockerfile]: content,
-        '.dockerignore': `${ignoreFile?.replaceAll('\r\n', '\n') ?? ''}\n${addedDockerfile}\n`,
-      };
-  return { names: await listFiles(directory, isIgnored), added, dockerfile: name };
-}
+const readError = (path: string, cause: unknown) => new CliError(fileErrorMessage(path, cause), { cause });
 
 async function readText(path: string, git: GitFiles): Promise<string> {
   const content = await readFile(path).catch((thrown: unknown) => {
-    throw new CliError(fileErrorMessage(path, thrown), { cause: thrown });
+    throw readError(path, thrown);
   });
   return String(describeAsOnLinux(git, path)?.needsLF ? withLF(content) : content);
 }
 
-async function readIfExists(path: string): Promise<string | undefined> {
-  return readFile(path, 'utf8').catch((thrown: NodeJS.ErrnoException) => {
-    if (thrown.code === 'ENOENT') return undefined;
-    throw new CliError(fileErrorMessage(path, thrown), { cause: thrown });
+async function readRules(path: string): Promise<Dockerignore | undefined> {
+  const text = await readFile(path, 'utf8').catch((thrown: NodeJS.ErrnoException) => {
+    if (thrown.code !== 'ENOENT') throw readError(path, thrown);
+    return undefined;
   });
-}
-
-interface Filter {
-  ignores(path: string): boolean;
-  /** Whether files in an ignored folder may be wanted all the same. */
-  hasExceptions: boolean;
-}
-
-/** The Dockerfile and .dockerignore are always sent: the engine needs them. */
-async function createFilter(patterns: string, dockerfile: string): Promise<Filter> {
-  const { default: library } = await import('@balena/dockerignore');
-  const rules = library.default({ ignorecase: false }).add(patterns);
-  const isNeeded = (path: string) =>
-    path === dockerfile || path === '.dockerignore' || dockerfile.startsWith(`${path}/`);
-  return {
-    ignores: (path) => !isNeeded(path) && rules.ignores(path),
-    hasExceptions: /^\s*!/m.test(patterns),
-  };
-}
-
-/** Folders before what is in them, in the same order everywhere. */
-async function listFiles(directory: string, filter: Filter, folder = ''): Promise<string[]> {
-  const path = join(directory, folder);
-  const entries = await readdir(path, { withFileTypes: true }).catch((thrown: unknown) => {
-    throw new CliError(fileErrorMessage(path, thrown), { cause: thrown });
-  });
-  const found: string[] = [];
-  for (const entry of entries.sort((a, b) => (a.name < b.name ? -1 : 1))) {
-    const name = folder === '' ? entry.name : `${folder}/${entry.name}`;
-    const isIgnored = filter.ignores(name);
-    if (!isIgnored) found.push(name);
-    if (entry.isDirectory() && (!isIgnored || filter.hasExceptions))
-      found.push(...(await listFiles(directory, filter, name)));
+  try {
+    return text === undefined ? undefined : new Dockerignore(text);
+  } catch (cause) {
+    throw new CliError(`${path}: ${messageOf(cause)}`, { cause });
   }
-  return found;
 }
 
-async function pack(
+async function listNames(directory: string, rules: Dockerignore, builder: Builder): Promise<string[]> {
+  const names: string[] = [];
+  const visit = async (prefix: string, parent?: Verdict): Promise<void> => {
+    const path = resolve(directory, prefix);
+    const entries = await readdir(path, { withFileTypes: true }).catch((thrown: NodeJS.ErrnoException): Dirent[] => {
+      if (parent?.isIgnored && thrown.code === 'EACCES') return [];
+      throw readError(path, thrown);
+    });
+    for (const entry of entries.sort((a, b) => Buffer.compare(Buffer.from(a.name), Buffer.from(b.name)))) {
+      const name = prefix + entry.name;
+      const verdict = rules.judge(name, parent);
+      const count = names.push(name);
+      if (entry.isDirectory() && (!verdict.isIgnored || rules.searches(name, builder)))
+        await visit(`${name}/`, verdict);
+      if (verdict.isIgnored && names.length === count) names.pop(); // an ignored directory stays for its exceptions
+    }
+  };
+  await visit('');
+  return names;
+}
+
+async function* describeFiles(
   directory: string,
   view: LinuxView,
   names: readonly string[],
-  added: Readonly<Record<string, string>>,
-): Promise<Readable> {
-  const { writeTar } = await import('../../../../model/encoding/write-tar.js');
-  const addFiles = async (add: AddTarEntry) => {
-    for (const [name, content] of Object.entries(added)) await add({ name, mode: 0o644, mtime: new Date(0) }, content);
-    for (const name of names) {
-      if (Object.hasOwn(added, name)) continue;
-      const path = join(directory, name);
-      const stats = await lstat(path);
-      const { mode, link, needsLF } = view.describe(name, stats);
-      const header = { name, mode, mtime: stats.mtime };
-      if (stats.isDirectory()) await add({ ...header, type: 'directory' });
-      else if (link !== undefined) await add({ ...header, type: 'symlink', linkname: link });
-      else if (needsLF) await add(header, withLF(await readFile(path)));
-      else if (stats.isFile() && stats.size === 0) await add(header);
-      else if (stats.isFile()) {
-        const end = stats.size - 1; // a log that grows meanwhile
-        await add({ ...header, ...tarSize(stats.size) }, createReadStream(path, { end }));
-      }
-    }
+  isWithheld: (name: string) => boolean,
+) {
+  for (const name of names) {
+    const path = join(directory, name);
+    const stats = await lstat(path);
+    const { mode, link, needsLF } = view.describe(name, stats);
+    const empty: ContextFile = { ...fileWith(name, ''), mode, mtime_ms: stats.mtimeMs };
+    const end = stats.size - 1; // a log that grows meanwhile
+    if (stats.isDirectory()) yield { ...empty, type: 'directory' as const };
+    else if (link !== undefined) yield { ...empty, type: 'symlink' as const, linkname: link };
+    else if (stats.isFile() && (stats.size === 0 || isWithheld(name))) yield empty;
+    else if (needsLF) yield { ...fileWith(name, withLF(await readFile(path))), mode, mtime_ms: stats.mtimeMs };
+    else if (stats.isFile()) yield { ...empty, size: stats.size, open: () => createReadStream(path, { end }) };
+  }
+}
+
+/** A file that is not on the disk in this form. */
+export function fileWith(name: string, content: string | Buffer): ContextFile {
+  const bytes = Buffer.from(content);
+  return {
+    name,
+    type: 'file',
+    mode: 0o644,
+    mtime_ms: Date.now(),
+    size: bytes.length,
+    open: () => Readable.from(bytes),
   };
-  return writeTar((add) =>
+}
+
+/** For the classic builder. `dockerfile`: its name in the archive. A file that cannot be read ends the archive with a `CliError`. */
+export async function packBuildContext(context: BuildContext): Promise<{ archive: Readable; dockerfile: string }> {
+  const { writeTar } = await import('../../../../model/encoding/write-tar.js');
+  const added = await filesToAdd(context);
+  const names = context.names.filter((name) => !added.some((file) => file.name === name));
+  const addFiles = async (add: AddTarEntry) => {
+    for (const files of [added, context.files(names)])
+      for await (const { mtime_ms, size, open, ...rest } of files) {
+        const header = { ...rest, mtime: new Date(mtime_ms) };
+        await (size === 0 ? add(header) : add({ ...header, ...tarSize(size) }, open()));
+      }
+  };
+  const archive = writeTar((add) =>
     addFiles(add).catch((error: Error) => {
       throw new CliError(`build context: ${error.message}`, { cause: error });
     }),
   );
+  return { archive, dockerfile: context.dockerfile.name ?? addedDockerfile };
+}
+
+/** The engine needs the Dockerfile in the archive. Having read it, it deletes the Dockerfile and .dockerignore if the latter lists them. */
+async function filesToAdd({ directory, names, dockerfile }: BuildContext): Promise<ContextFile[]> {
+  if (dockerfile.name !== undefined) return [];
+  const rules = names.includes(ignoreFileName) ? await readFile(join(directory, ignoreFileName)) : ignoreFileName;
+  return [fileWith(addedDockerfile, dockerfile.content), fileWith(ignoreFileName, `${rules}\n${addedDockerfile}\n`)];
 }

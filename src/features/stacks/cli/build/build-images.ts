@@ -1,3 +1,4 @@
+import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import { allRegistryLogins, storedLogin } from '../../../../cli/base/client/registry-auth.js';
 import type { CommandContext } from '../../../../cli/base/context.js';
@@ -11,9 +12,10 @@ import { type ComposeBuild, isRemoteContext } from '../../../../compose/schema-b
 import { maskOutput } from '../../../../model/access/mask-output.js';
 import { requiredPlatform } from '../../../../model/node/platforms.js';
 import { buildLabel, copyName, normaliseImageName } from '../../../../model/service/image-name.js';
-import { packBuildContext } from './build-context.js';
+import { sha256Hex } from '../../../../model/sha256.js';
+import { packBuildContext, readBuildContext } from './build-context.js';
 import { BuildOutput } from './build-output.js';
-import { openBuildSession } from './build-session.js';
+import { openBuildSession, sessionDockerfile } from './build-session.js';
 
 export interface BuiltImage {
   /** With the image's ID in place of a registry's digest, so that a changed build changes the service. */
@@ -88,21 +90,26 @@ class Build {
         'secrets',
         'need BuildKit, which is not the default builder of this engine; set DOCKER_BUILDKIT=1',
       );
-    const packed = isRemote
+    const directory = resolve(this.project.directory, context);
+    const builder = usesBuildKit ? 'buildkit' : 'classic';
+    const local = isRemote
       ? undefined
-      : await packBuildContext(resolve(this.project.directory, context), dockerfile, inline).catch((thrown: Error) => {
+      : await readBuildContext(directory, { dockerfile, inline, builder }).catch((thrown: Error) => {
           const keys = ['services', this.request.name, 'build'];
           throw errorAt(this.project.documents, keys, `${keys.join('.')}: ${thrown.message}`);
         });
+    const packed = local && !usesBuildKit ? await packBuildContext(local) : undefined;
     const session = usesBuildKit
       ? await openBuildSession(this.context.client, {
           login: (host) => this.login(host),
           secret: (id) => this.secret(id),
+          context: local,
+          contextKey: sha256Hex(JSON.stringify([hostname(), this.stack, directory])),
         })
       : undefined;
     try {
-      const query = this.query(packed?.dockerfile ?? dockerfile);
-      if (isRemote) query.set('remote', context);
+      const query = this.query(isRemote ? dockerfile : (packed?.dockerfile ?? sessionDockerfile));
+      if (!packed) query.set('remote', isRemote ? context : 'client-session');
       if (session !== undefined) query.set('session', session.id);
       const response = await this.context.client.stream(`/build?${query}`, {
         method: 'POST',
