@@ -151,28 +151,17 @@ describe('a file that the real SOPS has encrypted', () => {
         assert.match(out, /greeting[\s\S]*plain.*hello/);
         assert.doesNotMatch(out, /flamingo/);
       }
-      const warnings = async () =>
-        (await cluster.shoal('git logs shop')).match(/(?<=Warning: ).*decrypted.*(?=\. If it is confidential)/g);
-      assert.deepEqual(await warnings(), [
-        "the node's process list shows a decrypted value (WHO, QUOTED) in these settings of shop_web: command, healthcheck, shoal.post-start, shoal.pre-stop",
-      ]);
 
       await cluster.shoal('git redeploy --git-role admin shop');
       const nfs = (device: string) => `{driver_opts: {type: nfs, o: addr=nas, device: ":/${device}"}}`;
-      const labels = '{shoal.http.host: $SITE, shoal.http.port: "80"}';
-      const web = `{image: "web:1", hostname: $SHARE, user: postgres, volumes: ["old:/old", "new:/new"], deploy: {labels: ${labels}}}`;
-      const networks = 'networks: {default: {labels: {of: $SHARE}}}';
+      const web = '{image: "web:1", volumes: ["old:/old", "new:/new"]}';
       const plainStack = `{services: {web: {image: "web:1", volumes: ["old:/old"]}}, volumes: {old: ${nfs('pelican')}}}`;
-      const env = encrypted('SHARE=pelican\nSITE=shop.example.com\nDB_USER=postgres\n');
+      const env = encrypted('SHARE=pelican\n');
       await cluster.push({ 'compose.yaml': plainStack });
       await cluster.push({
-        'compose.yaml': `{services: {web: ${web}}, volumes: {old: ${nfs('$SHARE')}, new: ${nfs('$SHARE')}}, ${networks}}`,
+        'compose.yaml': `{services: {web: ${web}}, volumes: {old: ${nfs('$SHARE')}, new: ${nfs('$SHARE')}}}`,
         '.env': env,
       });
-      assert.deepEqual(await warnings(), [
-        'viewers can read a decrypted value (SHARE, SITE) in these settings of shop_web: Hostname, shoal.http.host',
-        'viewers can read a decrypted value (SHARE) in these settings of shop_default: of',
-      ]);
       const { ContainerSpec } = cluster.api.backend.view.byName('Service', 'shop_web')!.Spec!.TaskTemplate!;
       assert.equal(maskOutput('mount :/pelican failed', secretsInSpec(ContainerSpec)), 'mount ******** failed');
       const assertMasked = async (name: string) => {
@@ -189,7 +178,40 @@ describe('a file that the real SOPS has encrypted', () => {
     }
   });
 
-  it('stops a commit that would show a password, key or token to viewers, but not a domain or a tag', async () => {
+  it('is hidden by its origin: however short, through other files, and from an encrypted Compose file', async () => {
+    const cluster = await new GitCluster(1).start();
+    try {
+      cluster.tree.commit({ 'compose.yaml': 'services: {web: {image: "web:1"}}' });
+      await cluster.shoal(`stack deploy --git ${cluster.url} --watch shop`);
+      const recipient = (await cluster.shoal('git inspect --format {{.AgeRecipient}} shop')).trim();
+      const encrypted = (name: string, text: string, ...flags: string[]) =>
+        sops([...flags, '--encrypt', '--age', recipient], name, text);
+      const compose = `services:
+  web:
+    extends: {file: base.yaml, service: base}
+    env_file: [plain.env, binary.conf]
+    environment: [INLINE=1]
+    labels: {code: "x\${N}", same: "1"}
+`;
+      await cluster.push({
+        '.env': encrypted('app.env', 'N=1 # a comment\n'),
+        'base.yaml': 'services: {base: {image: "web:1", command: run -n $N}}',
+        'plain.env': 'DERIVED=a$N-b\nSAME=1\n',
+        'binary.conf': encrypted('binary.conf', 'WHOLE=1\n'),
+        'compose.yaml': encrypted('compose.yaml', compose, '--encrypted-regex=^environment$'),
+      });
+      assert.deepEqual(cluster.containerOf('shop_web')!.Env, ['DERIVED=a1-b', 'INLINE=1', 'SAME=1', 'WHOLE=1']);
+      const viewer = await tokenClient(cluster.api, (await cluster.shoal('token create --role view viewer')).trim());
+      const { out } = await cluster.tryShoal('service inspect shop_web', viewer, viewer.host);
+      const { Env, Args, Labels } = JSON.parse(out)[0].Spec.TaskTemplate.ContainerSpec;
+      assert.deepEqual(Env, ['DERIVED=********', 'INLINE=********', 'SAME=1', 'WHOLE=********']);
+      assert.deepEqual([new Set(Args), Labels.code, Labels.same], [new Set(['********']), '********', '1']);
+    } finally {
+      await cluster.stop();
+    }
+  });
+
+  it('stops a commit that would show a decrypted value to viewers, whatever its name and length', async () => {
     const cluster = await new GitCluster(1).start();
     try {
       const compose = (web: string, more = '') => ({ 'compose.yaml': `{services: {web: {${web}}}, ${more}}` });
@@ -198,43 +220,40 @@ describe('a file that the real SOPS has encrypted', () => {
       const recipient = (await cluster.shoal('git inspect --format {{.AgeRecipient}} shop')).trim();
       const variables = `API_TOKEN=flamingo7
 ALIAS=flamingo7
-AUTH_DOMAIN=login.example.com
-AUTHENTIK_TAG=2026.10
-DB_PASSWORD=docker
-SSL_KEY=/keys/site.pem
+TAG=1
+WORD=emu
 SITE_KEY_unencrypted=public-1
 `;
       await cluster.push({ '.env': sops(['--encrypt', '--age', recipient], 'app.env', variables) });
       const deployed = () => cluster.api.backend.view.byName('Service', 'shop_web')!.Spec;
       const before = deployed();
       const route = (labels: string) =>
-        `deploy: {labels: {shoal.http.host: $AUTH_DOMAIN, shoal.http.port: "80", ${labels}}}`;
+        `deploy: {labels: {shoal.http.host: login.example.com, shoal.http.port: "80", ${labels}}}`;
 
       for (const [setting, web, more] of [
-        ['shop_web: Hostname', 'hostname: $ALIAS'],
-        ['shop_web: Target', 'volumes: ["/data/$API_TOKEN"]'],
-        ['shop_web: shoal.http.path', route('shoal.http.path: /$API_TOKEN')],
+        ['in services.web.hostname (ALIAS).', 'hostname: $ALIAS'],
+        ['in services.web.user (TAG).', 'user: $TAG'],
+        ['in services.web.volumes (API_TOKEN).', 'volumes: ["/data/$API_TOKEN"]'],
+        ['in services.web.labels (WORD).', 'labels: [a.$WORD=b]'],
+        ['in services.web.deploy.labels.shoal.http.path (API_TOKEN).', route('shoal.http.path: /$API_TOKEN')],
         [
-          'shop_web: shoal.http.routes.no-headers.path',
+          'in services.web.deploy.labels.shoal.http.routes.no-headers.path (API_TOKEN).',
           route('shoal.http.routes.no-headers.host: b.example.com, shoal.http.routes.no-headers.path: /$API_TOKEN'),
         ],
-        ['shop_default: of', 'init: true', 'networks: {default: {labels: {of: $API_TOKEN}}}'],
+        ['in networks.default.labels.of (API_TOKEN).', 'init: true', 'networks: {default: {labels: {of: $API_TOKEN}}}'],
+        ['in a setting that cannot be masked.', 'scale: $TAG'],
+        ['in a setting that cannot be masked.', 'mem_limit: $WORD'],
       ]) {
         await cluster.push(compose(`image: "web:1", ${web}`, more));
-        const said = JSON.stringify(await cluster.runs()) + (await cluster.tryShoal('git logs shop')).out;
-        assert.ok(
-          said.includes(`viewers could read a decrypted value (API_TOKEN) in these settings of ${setting}.`),
-          said,
-        );
-        assert.doesNotMatch(said, /flamingo/);
+        const said = JSON.stringify((await cluster.runs())[0]) + (await cluster.tryShoal('git logs shop')).out;
+        assert.ok(said.includes(`viewers could read a decrypted value ${setting}`), said);
+        assert.doesNotMatch(said, /flamingo|emu/);
         assert.deepEqual(deployed(), before);
       }
 
       const plugin = 'traefik.http.middlewares.sso.plugin.oidc.client: $API_TOKEN';
       await cluster.push(
-        compose(
-          `image: "web:1", user: $AUTHENTIK_TAG, working_dir: $SSL_KEY, hostname: $SITE_KEY_unencrypted, environment: [T=$API_TOKEN], ${route(plugin)}`,
-        ),
+        compose(`image: "web:1", hostname: $SITE_KEY_unencrypted, environment: [T=$API_TOKEN], ${route(plugin)}`),
       );
       assert.deepEqual(cluster.containerOf('shop_web')!.Env, ['T=flamingo7']);
       const viewer = await tokenClient(cluster.api, (await cluster.shoal('token create --role view viewer')).trim());
@@ -245,7 +264,7 @@ SITE_KEY_unencrypted=public-1
       }
 
       for (const [text, token] of [
-        ['API_TOKEN=heron7\nDB_PASSWORD=docker\n', 'heron7'],
+        ['API_TOKEN=heron7\nTAG=1\n', 'heron7'],
         ['', 'flamingo7'],
       ]) {
         await cluster.shoal('git redeploy --env-file stored.env shop', { files: { 'stored.env': text! } });

@@ -5,7 +5,6 @@ import { setTimeout } from 'node:timers/promises';
 import { createClient } from '../../../cli/base/client/client.js';
 import { storedLogin } from '../../../cli/base/client/registry-auth.js';
 import type { CommandContext } from '../../../cli/base/context.js';
-import { maskKnown } from '../../../model/access/mask-output.js';
 import { systemClock } from '../../../model/async/clock.js';
 import type { DeployJob } from '../protocol.js';
 import type { DaemonConnection } from './daemon-connection.js';
@@ -27,7 +26,7 @@ export class RunOutput extends Writable {
 
   /** Without decrypted values, and with paths from the top of the repository. */
   clean(text: string): string {
-    return maskKnown(text, [...this.files.decrypted.secrets.keys()]).replaceAll(`${this.files.root}/`, '');
+    return this.files.mask(text).replaceAll(`${this.files.root}/`, '');
   }
 
   override _writev(chunks: { chunk: Buffer }[], done: (error?: Error) => void): void {

@@ -1,5 +1,6 @@
 import { existsSync, lstatSync, statSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
+import { PassThrough } from 'node:stream';
 import { type Flag, FlagValues } from '../../../cli/base/command-line/flag.js';
 import type { CommandContext } from '../../../cli/base/context.js';
 import { findLocalProject } from '../../../cli/project/find-project.js';
@@ -13,15 +14,15 @@ import { detachFlag } from '../../stacks/cli/apply/follow.js';
 import { deployFiles, pruneFlag, runJobsFlag } from '../../stacks/cli/deploy.js';
 import { resolveImageFlag, stackAuthFlag } from '../../stacks/cli/image-flags.js';
 import { confirmDroppedHosts, servedHostsOf } from '../../stacks/cli/project/dropped-hosts.js';
-import { profileFlag } from '../../stacks/cli/project-flags.js';
+import { loadSelectedProject, type ProjectFiles, profileFlag } from '../../stacks/cli/project-flags.js';
 import { newReadingFlag } from '../../stacks/cli/readings/guard.js';
 import type { DeployJob } from '../protocol.js';
 import { redeployCommand } from '../wording.js';
 import { buildChangedImages, digestOfValue, digestsOfBuilds, withOwnImageNames } from './changed-images.js';
 import type { DaemonConnection } from './daemon-connection.js';
-import { checkExposure, maskDecryptedSettings, refuseDecryptedConfigs } from './exposure.js';
+import { DecryptedSettings, decryptedBuildArguments, refuseDecryptedConfigs, standInError } from './exposure.js';
 import { LocationError } from './git-command.js';
-import type { RepositoryFiles } from './repository-files.js';
+import { type RepositoryFiles, standInFor, standInPrefix } from './repository-files.js';
 
 /** Ends a deployment before it has changed anything. */
 export class UnchangedCommit extends Error {}
@@ -35,13 +36,21 @@ export async function deployCommit(
 ): Promise<void> {
   const { stack, options } = job;
   let digests = new Map<string, string>();
+  let decrypted: DecryptedSettings;
+  const composeFiles = await findComposeFiles(context, job, files);
+  const blind = await loadWithStandIns(context, job, files, composeFiles);
   await deployFiles(context, flagsOf(job), {
     stack,
-    ...(await findComposeFiles(context, job, files)),
+    ...composeFiles,
     defaultBuildMode: 'sources',
     commandWith: (flag) => `shoal deploy ${flag}`,
     nameImages: (project) => withOwnImageNames(stack, project),
-    changeService: (spec) => maskDecryptedSettings(spec, files.decrypted),
+    async check({ project }) {
+      if (blind instanceof Error) throw blind;
+      decrypted = new DecryptedSettings(stack, project, blind);
+      files.logged.push(...decryptedBuildArguments(project, blind));
+    },
+    changeService: (spec) => decrypted.mask(spec),
     async checkPlan(plan, kept) {
       if (plan.services.length === 0)
         throw new Error(`the commit has no services. To remove the stack: shoal stack rm ${stack}`);
@@ -52,12 +61,10 @@ export async function deployCommit(
           `Warning: the variables stored with the stack override these of the encrypted .env: ${[...files.overridden].join(', ')}. To replace the stored ones: ${redeployCommand(stack, '--env-file FILE')}\n`,
         );
       const request = deployRequestOf(plan);
-      const warnings = checkExposure(request, files.decrypted);
       digests = await digestsOfBuilds(plan.project, files);
       const Digest = digestOfValue([request, kept, digests, digestsOfMounts(plan, files)]);
       if (Digest === job.lastDigest) throw new UnchangedCommit();
       await daemon.call('report', { Digest });
-      for (const warning of warnings) context.err.write(`Warning: ${warning}\n`);
       const isAccepted = options?.AcceptsDataLoss && ['', Digest].includes(options.AcceptedDigest);
       context.client.setHeader!(dataLossHeader, isAccepted ? 'accept' : 'refuse');
       const served = (await servedHostsOf(getStackRoutes(context, stack))) ?? [];
@@ -76,6 +83,27 @@ export async function deployCommit(
       return images;
     },
   });
+}
+
+/** An error is returned, because the real values may cause the same. It is thrown if theirs would quote a value. */
+async function loadWithStandIns(
+  context: CommandContext,
+  job: DeployJob,
+  files: RepositoryFiles,
+  composeFiles: ProjectFiles,
+): Promise<Project | Error> {
+  const blind = {
+    ...context,
+    err: new PassThrough().resume(),
+    readFile: (path: string) => files.read(path, standInFor),
+  };
+  try {
+    return (await loadSelectedProject(blind, flagsOf(job), job.stack, composeFiles)).project;
+  } catch (thrown) {
+    const error = standInError(thrown);
+    if (error.message.includes(standInPrefix)) throw error;
+    return error;
+  }
 }
 
 function flagsOf({ settings, options, RegistryLogins }: DeployJob): FlagValues {

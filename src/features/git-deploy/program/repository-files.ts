@@ -2,14 +2,19 @@ import { createHash } from 'node:crypto';
 import { existsSync, lstatSync, readdirSync, readFileSync, readlinkSync, realpathSync, statSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { parseDotenv } from '../../../compose/dotenv.js';
+import { maskKnown } from '../../../model/access/mask-output.js';
+import { cover } from '../../../model/access/secret-forms.js';
 import { messageOf } from '../../../model/errors.js';
 import { decodeLossy, decodeText, fileErrorMessage } from '../../../model/text-files.js';
 import { isPathWithin } from '../../../model/volume/directories.js';
 import type { DeployJob } from '../protocol.js';
-import { DecryptedValues } from './decrypted-values.js';
-import { decryptSops, isEncryptedBySops } from './sops.js';
+import { decryptSops, isEncryptedBySops, type Replacer } from './sops.js';
 
 const lfsPointer = Buffer.from('version https://git-lfs.github.com/spec/');
+/** A run's log has shorter texts, such as `true` or the stack's name, by chance. Covering them there would reveal them. */
+const quotedLength_min = 6;
+
+export const standInPrefix = 'SOPS_ENCRYPTED_';
 
 /** With the `code` that `fileErrorMessage` prints. */
 function fileError(path: string, code: string): Error {
@@ -18,7 +23,9 @@ function fileError(path: string, code: string): Error {
 
 /** All that a deployment reads of a checkout. Decrypted contents stay in memory, so no build context or upload can contain them. */
 export class RepositoryFiles {
-  readonly decrypted = new DecryptedValues();
+  readonly #decrypted = new Set<string>();
+  /** The decrypted values that the log is known to get. */
+  readonly logged: string[] = [];
   readonly decryptedPaths = new Set<string>();
   /** The `.env` files to which the stack's variables are added, also where the repository lacks them. */
   readonly envFiles = new Set<string>();
@@ -29,9 +36,17 @@ export class RepositoryFiles {
 
   constructor(
     readonly root: string,
-    private readonly job: Pick<DeployJob, 'stack' | 'Variables' | 'AgeIdentity' | 'AgeRecipient'>,
-  ) {
-    this.decrypted.addPlainText(job.stack);
+    private readonly job: Pick<DeployJob, 'Variables' | 'AgeIdentity' | 'AgeRecipient'>,
+  ) {}
+
+  /** Covers decrypted values in a text of the run's log. */
+  mask(text: string): string {
+    const known = [...this.#decrypted].filter((value) => value.length >= quotedLength_min);
+    const wordOf = (value: string) => new RegExp(`(?<![a-z\\d])${RegExp.escape(value)}(?![a-z\\d])`, 'gi');
+    return this.logged.reduce(
+      (rest, value) => rest.replace(wordOf(value), cover),
+      maskKnown(text, [...known, ...this.logged]),
+    );
   }
 
   /** Throws if the path, or a symbolic link in it, leads outside the repository. The path need not exist. */
@@ -41,29 +56,29 @@ export class RepositoryFiles {
     if (!isPathWithin(realpathSync(existing), this.root)) throw fileError(path, 'is outside the repository');
   }
 
-  async read(path: string): Promise<Buffer> {
+  /** `replace`: gives what the content has in place of each decrypted value. */
+  async read(path: string, replace?: Replacer): Promise<Buffer> {
     const { Variables } = this.job;
-    if (Variables === '' || !this.envFiles.has(path)) return this.#readDecrypted(path);
+    if (Variables === '' || !this.envFiles.has(path)) return this.#readDecrypted(path, replace);
     const hasFile = statSync(path, { throwIfNoEntry: false })?.isFile();
     if (!hasFile) return Buffer.from(Variables);
-    const content = await this.#readDecrypted(path);
+    const content = await this.#readDecrypted(path, replace);
     const stored = variablesIn(Buffer.from(Variables));
-    for (const [name, value] of this.decryptedPaths.has(path) ? variablesIn(content) : [])
+    for (const [name, value] of this.decryptedPaths.has(path) && !replace ? variablesIn(content) : [])
       if ((stored.get(name) ?? value) !== value) this.overridden.add(name);
     return Buffer.from(`${decodeText(content, path)}\n${Variables}`);
   }
 
-  async #readDecrypted(path: string): Promise<Buffer> {
+  async #readDecrypted(path: string, replace: Replacer | undefined): Promise<Buffer> {
     this.requireInside(path);
     const stored = readStored(path);
     this.mayUseVariables ||= stored.includes('$') || stored.includes('env_file') || isEncryptedBySops(stored);
-    this.decrypted.addPlainText(stored.toString());
     if (!isEncryptedBySops(stored)) return stored;
     const key = { identity: this.job.AgeIdentity, recipient: this.job.AgeRecipient };
-    const { content, secrets } = await decryptSops(stored, path, key).catch((error) => {
+    const { content, secrets } = await decryptSops(stored, path, key, replace).catch((error) => {
       throw fileError(path, messageOf(error));
     });
-    this.decrypted.add(secrets, variablesIn(content));
+    for (const value of [...secrets, ...(replace ? [] : variablesIn(content).values())]) this.#decrypted.add(value);
     this.decryptedPaths.add(path);
     return content;
   }
@@ -81,6 +96,16 @@ export class RepositoryFiles {
     return hash.digest('hex');
   }
 }
+
+/** A text that names a decrypted value, and has nothing of it. The names of variables and labels are no values, although SOPS may encrypt them too. */
+export const standInFor: Replacer = (path, value) => {
+  const standIn = (name: string) => standInPrefix + name.replace(/\W/g, '_');
+  if (path === 'COMPOSE_PROFILES:') return value; // the same services must be loaded, and viewers see which run
+  const names = path === 'data:' ? [...variablesIn(Buffer.from(value)).keys()] : []; // a file in the binary format
+  if (names.length > 0) return names.map((name) => `${name}=${standIn(name)}\n`).join('');
+  const [, name] = (/:(?:environment|labels|args):$/.test(path) && /^([^=]+)=/.exec(value)) || []; // an item of a list
+  return name === undefined ? standIn(path.split(':').at(-2)!) : `${name}=${standIn(name)}`;
+};
 
 /** As Compose reads them, if it is an env file. For SOPS, quotes are part of a value. */
 function variablesIn(content: Buffer): Map<string, string> {

@@ -15,11 +15,15 @@ export const isEncryptedBySops = (content: Buffer): boolean =>
   content.includes('ENC[AES256_GCM,') &&
   /(?:^sops_mac=|^\s*"?mac"?\s*[:=]\s*|[,{]"mac":)"?ENC\[/m.test(content.toString());
 
+/** What to print in place of a decrypted value. `path`: its keys, each with a colon behind it. */
+export type Replacer = (path: string, value: string) => string;
+
 /** What `sops decrypt` prints, and the values that were encrypted. Throws with the end of a sentence about the file. */
 export async function decryptSops(
   content: Buffer,
   name: string,
   key: { identity: string; recipient: string },
+  replace?: Replacer,
 ): Promise<{ content: Buffer; secrets: string[] }> {
   const text = decodeLossy(content);
   if (/^\[sops\]/m.test(text)) throw new Error('is an INI file of SOPS; encrypt it with --input-type binary');
@@ -31,6 +35,7 @@ export async function decryptSops(
   const cipher = new SopsCipher(
     await decryptDataKey(metadata, name, key),
     String(metadata.get('mac_only_encrypted')) === 'true',
+    replace,
   );
   const plain = documents.map((document) => cipher.decryptTree(document, '')) as Documents;
   cipher.verify(String(metadata.get('mac')), String(metadata.get('lastmodified')));
@@ -89,6 +94,7 @@ class SopsCipher {
   constructor(
     private readonly key: Uint8Array,
     private readonly hashesOnlyEncrypted: boolean,
+    private readonly replace: Replacer | undefined,
   ) {
     if (hashesOnlyEncrypted) this.#hash.update(createHash('sha256').update('sops').digest());
   }
@@ -108,6 +114,7 @@ class SopsCipher {
     const text = bytes.toString();
     this.#hash.update(bytes);
     this.secrets.push(text);
+    if (this.replace) return this.replace(path, text);
     if (type === 'int') return BigInt(text);
     if (type === 'float') return Number(text);
     return type === 'bool' ? text === 'True' : path === 'data:' && !Buffer.from(text).equals(bytes) ? bytes : text;
