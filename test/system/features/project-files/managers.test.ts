@@ -79,9 +79,13 @@ describe('uploaded files on managers', function () {
     assert.deepEqual(await cluster.files('shop'), first);
   });
 
-  it('expire only once no service or deployment has them', async () => {
+  it('expire only once no service, deployment or entry of the trash has them', async () => {
     await cluster.deploy(project, 'gone');
     await cluster.run('service rm gone_web');
+    const trashed = () => cluster.daemon.manager()!.view.count('TrashedObject');
+    await eventually(() => trashed() === 2, 'the history is in the trash too');
+    assert.ok(usedUploads(cluster.daemon.manager()!.view, 'all').has('gone'));
+    await cluster.run('trash empty');
     await cluster.deploy(project.write({ 'site/a': 'second' }), 'shop');
     const [manager, clock] = [cluster.daemon.manager()!, new ManualClock()];
     const { store } = manager.uploads!;

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { findUnusedImages } from '../../../../src/manager/images/needed-images.js';
 import { trash_ms } from '../../../../src/model/trash.js';
 import { ReleasingCluster } from '../../../helpers/deployments/releasing-cluster.js';
-import { meaningOfStack } from '../../../helpers/deployments/stack-history.js';
+import { rememberStack } from '../../../helpers/deployments/stack-history.js';
 import { commandIn } from '../../../helpers/suggested-commands.js';
 
 describe('the trash', () => {
@@ -58,14 +58,15 @@ describe('the trash', () => {
     await deploy('second');
     const nodeOfData = () => [...cluster.store.list('Task')].findLast((one) => one.ServiceName === 'shop_db')!.NodeID;
     const portOfSite = () => cluster.store.byName('Service', 'shop_web')!.Endpoint!.Ports[0]!.PublishedPort;
-    const state = () => [meaningOfStack(cluster), nodeOfData(), portOfSite(), running()];
-    const before = state();
+    const state = () => [nodeOfData(), portOfSite(), running()];
+    const [before, assertSameStack] = [state(), rememberStack(cluster)];
     await run('stack rm shop');
     assert.deepEqual([await entries(), running(), cluster.store.count('Secret')], [['stack:shop'], [], 0]);
     assert.doesNotMatch(JSON.stringify(await cluster.api.call('GET', '/shoal/trash')), /second|c2Vjb25k/);
 
     assert.equal(await cluster.change('trash restore shop'), 'Restored stack shop\n');
     assert.deepEqual([state(), await entries()], [before, []]);
+    assertSameStack();
     assert.doesNotMatch(await deploy('second'), /Updating|Creating/);
     await cluster.change('stack rollback -d shop');
     assert.equal(secret('shop_password'), 'first');
