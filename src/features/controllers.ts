@@ -27,6 +27,7 @@ export { createDeploymentOutcomeController } from './stacks/history/outcome-cont
 export { createTrashController } from './trash/controller.js';
 export { createBackupController } from './volume-data/backups/controller.js';
 export { createPasswordRotationController } from './volume-data/backups/passwords/controller.js';
+export { createWorkerKeyController } from './volume-data/backups/passwords/worker-keys.js';
 export { createBackupCheckController } from './volume-data/backups/verification/controller.js';
 export { createVolumeDataController } from './volume-data/controller.js';
 export { createFailoverController } from './volume-data/failover/controller.js';

@@ -231,7 +231,7 @@ describe('a server whose volumes fill most of its disk', function () {
       assert.match(await type(`volume rotate-password password ${at('new')}`), /Changed the password/);
       assert.throws(() => restic('key list'), /wrong password/);
       writeFileSync(at('password'), 'another one');
-      assert.equal(JSON.parse(restic('key list --json')).length, 1);
+      assert.equal(JSON.parse(restic('key list --json')).length, 2, 'the new password, and its key for workers');
       assert.doesNotMatch(await status(), /password/);
     });
 

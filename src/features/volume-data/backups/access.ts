@@ -3,24 +3,31 @@ import { clusterAllowsProxy } from '../../../model/network/proxy-settings.js';
 import { isRehearsal } from '../../../model/recovery.js';
 import type { BackupAccess, BackupRepository, VolumeWork } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
+import { workerKeyOf } from '../../../model/volume/worker-key.js';
 import type { View } from '../../../store/view.js';
 import { repositoryURL } from '../restic/repository-proxy.js';
 import { clusterBackupSettings } from './cluster-labels.js';
 import { backupLabels } from './labels.js';
-import { stateName } from './state-snapshots.js';
+import { hasStatePassword, repositoryOfWork } from './passwords/worker-keys.js';
+import { passphraseOf, stateName } from './state-snapshots.js';
+import { isManager } from './working-nodes.js';
 
 /** What the node of the work needs to open its repository. Null if it has none, or a secret is gone. */
 export function accessFor(view: View, work: VolumeWork): BackupAccess | null {
-  const repository = work.Repository ?? work.Restore?.Repository;
-  const access = repository && accessTo(view, repository);
-  if (!access) return null;
-  const node = view.get('Node', work.NodeID);
+  const repository = repositoryOfWork(work);
+  const stored = repository && accessTo(view, repository);
+  if (!stored) return null;
   const rotation = view.get('PasswordRotation', work.ID);
-  if (rotation) return { ...access, OtherPassword: rotation.OtherPassword };
+  const access = rotation ? { ...stored, OtherPassword: rotation.OtherPassword } : stored;
+  if (hasStatePassword(view, repository)) {
+    const WorkerKey = workerKeyOf(passphraseOf(rotation?.OtherPassword ?? access.Password));
+    if (isManager(view, work.NodeID)) access.WorkerKey = WorkerKey;
+    else return rotation ? null : { ...access, Password: WorkerKey, IsWorkerKey: true };
+  }
   if (work.Action !== 'backup' || !volumeNamesOf(work).includes(stateName)) return access;
   const { password = '', passphrase = password } = clusterBackupSettings(view.cluster()?.Spec?.Labels);
   const Passphrase = view.byName('Secret', passphrase)?.Spec?.Data;
-  return Passphrase && node?.RaftID ? { ...access, Passphrase } : null;
+  return Passphrase && view.get('Node', work.NodeID)?.RaftID ? { ...access, Passphrase } : null;
 }
 
 /** Null if a secret is gone. */

@@ -14,7 +14,7 @@ export function backupEffects(view: View, { Labels }: SwarmSpec): ClusterEffects
   validateScheduleLabel('Spec', verificationLabels.checkSchedule, Labels);
   validateScheduleLabel('Spec', verificationLabels.clusterSchedule, Labels);
   const settings = clusterBackupSettings(Labels);
-  const { times, passphrase } = settings;
+  const { times } = settings;
   if (isDeepStrictEqual(settings, clusterBackupSettings(view.cluster()?.Spec?.Labels)))
     return { changes: [], warnings: [] };
   if (times === undefined)
@@ -49,10 +49,6 @@ export function backupEffects(view: View, { Labels }: SwarmSpec): ClusterEffects
   if (isFolder(Location))
     warnings.push(
       `${Location} must be the same network mount on every node, or the backups are lost with the machines`,
-    );
-  if (passphrase === undefined)
-    warnings.push(
-      "without --backup-passphrase, every node that backs up a volume can decrypt the cluster's secrets and keys",
     );
   return { changes: [], warnings: [...warnings, ...leftOutOfClusterBackups(view)] };
 }

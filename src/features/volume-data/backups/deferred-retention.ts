@@ -10,6 +10,7 @@ import type { View } from '../../../store/view.js';
 import { removeWork } from '../changes/progress.js';
 import { hasWorkEnded } from '../work/states.js';
 import { isFolder } from './labels.js';
+import { workerKeyAction } from './passwords/worker-keys.js';
 import { isRetentionSuspended } from './verification/checks.js';
 
 /** After it, a repository that is never idle is locked all the same. */
@@ -26,7 +27,9 @@ export const pendingRemovals = (run: BackupRun | null): string[] =>
 export function planDeferredRetention(view: View, isDue: (at_ms: number) => boolean, random: Random): OperationInit[] {
   if (isRehearsal(view.cluster())) return [];
   const records = [...view.list('VolumeBackup')];
-  const works = [...view.list('VolumeWork')].filter(({ Action }) => Action !== 'snapshots');
+  const works = [...view.list('VolumeWork')].filter(
+    ({ Action }) => Action !== 'snapshots' && Action !== workerKeyAction,
+  );
   const waiting = records.flatMap(({ Run }) => (Run?.WorkID === '' ? Run : []));
   const users = [...works.map((work) => work.Restore ?? work), ...waiting];
   const countUsers = (repository: BackupRepository | null) =>

@@ -23,7 +23,7 @@ export const damagedRepositoryText = 'the repository is damaged: repair it with 
  * end within a bounded time once their signal is aborted, and may be repeated after a crash at any point.
  */
 export interface BackupMachine {
-  /** Throws unless backups can be saved in it. `mayCreate`: one that does not exist is created; two nodes must not do that at once. Resolves as `list` does; damage is a finding. */
+  /** Throws unless backups can be saved in it. `mayCreate`: one that does not exist is created; two nodes must not do that at once. It gets the `WorkerKey`. Resolves as `list` does; damage is a finding. */
   prepare(use: RepositoryUse, options: { series: string; mayCreate: boolean }): Promise<BackupSnapshot[]>;
 
   /** Makes one snapshot. If it throws, there is none, or one that has all the data. */
@@ -48,7 +48,7 @@ export interface BackupMachine {
   restoreInPlace(use: RepositoryUse, request: InPlaceRequest): Promise<void>;
   /** The entries of a directory, `listedFiles_max` at most, or a single file. */
   listFiles(use: RepositoryUse, request: FileListing): Promise<SnapshotFile[]>;
-  /** Afterwards the `OtherPassword` opens the repository, or does not. The `Password` always does. */
+  /** Afterwards `OtherPassword` and `WorkerKey` open the repository, or do not. The `Password` always does. */
   changeKeys(use: RepositoryUse, request: KeyChange): Promise<void>;
   /** Checks or repairs the repository, without a cache. Damage is a finding: it throws only if there is no result. */
   check(use: RepositoryUse, order: RepositoryCheckOrder): Promise<void>;
@@ -138,6 +138,6 @@ export interface FileListing {
 
 export interface KeyChange {
   change: 'add' | 'remove';
-  /** A repository that no backup has created yet needs no change. */
-  mayBeMissing: boolean;
+  /** What happens if there is no repository. */
+  ifMissing: 'fail' | 'skip' | 'create';
 }

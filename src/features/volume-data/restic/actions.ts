@@ -29,7 +29,11 @@ export async function backUp(context: WorkContext): Promise<void> {
     report(damage);
   };
   // First, so that no task stands still for a backup that cannot be saved.
-  const earlier = await backups.prepare(use, { series: Series, mayCreate: !ExpectsRepository });
+  // A repository that a worker created would not open with the password.
+  const earlier = await backups.prepare(use, {
+    series: Series,
+    mayCreate: !ExpectsRepository && !use.access.IsWorkerKey,
+  });
   const isDump = Command.length > 0;
   const time_ms = work.CopyID === '' ? context.clock.now() : await stage(context);
   report({ Step: 'saving', DoneBytes: 0 });
@@ -176,7 +180,13 @@ function runInPlace(context: WorkContext, step: InPlaceRequest['step']): Promise
 
 export function changePassword(context: WorkContext, change: KeyChange['change']): Promise<void> {
   const { backups, use } = open(context, context.work.Repository);
-  return backups.changeKeys(use, { change, mayBeMissing: !context.work.Backup?.ExpectsRepository });
+  return backups.changeKeys(use, { change, ifMissing: context.work.Backup?.ExpectsRepository ? 'fail' : 'skip' });
+}
+
+export function addWorkerKey(context: WorkContext): Promise<void> {
+  const { backups, use } = open(context, context.work.Repository);
+  const ifMissing = context.work.Backup?.ExpectsRepository ? 'fail' : 'create';
+  return backups.changeKeys(use, { change: 'add', ifMissing });
 }
 
 /** Fills the work's copy, on this node, with a state that the volumes had at one moment, and resolves with that moment. */

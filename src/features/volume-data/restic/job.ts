@@ -36,6 +36,7 @@ export interface RepositoryAccess extends RepositoryCredentials {
   password: string;
   /** Bytes a second; 0: no limit. */
   rate: number;
+  isWorkerKey?: boolean | undefined;
   isReadOnly?: boolean;
   isDamaged?: boolean;
   /** `secrets`: the forms of its credentials, which a proxy's error page may repeat. */
@@ -50,12 +51,12 @@ export interface RepositoryCredentials {
 }
 
 export type JobTask =
-  | { is: 'prepare'; mayCreate: boolean }
+  /** `passwords`: in base64. They are added to the repository, or removed from it. */
+  | { is: 'prepare'; mayCreate: boolean; passwords: string[] }
+  | { is: 'keys'; mayCreate: boolean; passwords: string[]; change: KeyChange['change'] }
   | ({ is: 'save'; isDump: boolean; live: LiveVolumes } & Omit<SaveRequest, 'source'>)
   | { is: 'forget'; snapshotIDs: readonly string[] }
   | { is: 'list' }
-  /** `otherPassword`: in base64. */
-  | { is: 'keys'; change: KeyChange['change']; otherPassword: string }
   | { is: 'read'; snapshotID: string; name: string }
   | { is: 'check'; Subset: string; Repair: string }
   | ({ is: 'files' } & FileListing)
@@ -81,6 +82,9 @@ export type JobReport =
   | { is: 'data'; base64: string }
   | { is: 'done' }
   | { is: 'failed'; code: ErrorCode; message: string };
+
+export const workerKeyAdvice =
+  'a worker opens it with a key that a manager adds, so a manager must have access to the same repository: share it with one, or promote this node';
 
 /** Folders in the container. */
 export const places = {

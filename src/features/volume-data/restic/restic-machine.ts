@@ -33,7 +33,7 @@ import { stagedVolumes } from '../machine/volume-paths.js';
 import { readCommandOutput } from './command-output.js';
 import { kindOf, readCredentials } from './credentials.js';
 import type { LiveVolumes } from './job.js';
-import { folderInSnapshot, type JobTask, places, usesPersistentCache } from './job.js';
+import { folderInSnapshot, type JobTask, places, usesPersistentCache, workerKeyAdvice } from './job.js';
 import { type DumpSource, runJob } from './job-run.js';
 import { repositoryProxy } from './repository-proxy.js';
 
@@ -80,7 +80,7 @@ export class ResticMachine implements BackupMachine {
   }
 
   prepare(use: RepositoryUse, { series, mayCreate }: { series: string; mayCreate: boolean }) {
-    return this.#run(use, { task: { is: 'prepare', mayCreate }, subject: series });
+    return this.#run(use, { task: { is: 'prepare', mayCreate, passwords: otherPasswordsOf(use) }, subject: series });
   }
 
   async save(use: RepositoryUse, { source, ...request }: SaveRequest): Promise<BackupSnapshot> {
@@ -171,11 +171,11 @@ export class ResticMachine implements BackupMachine {
     return files;
   }
 
-  async changeKeys(use: RepositoryUse, { change, mayBeMissing }: KeyChange): Promise<void> {
+  async changeKeys(use: RepositoryUse, { change, ifMissing }: KeyChange): Promise<void> {
     await this.#provideImage(use); // a missing image must not pass for a missing repository
-    const otherPassword = Buffer.from(use.access.OtherPassword).toString('base64');
-    await this.#run(use, { task: { is: 'keys', change, otherPassword }, subject: 'keys' }).catch((error) => {
-      if (!mayBeMissing || codeOf(error) !== 'not-found') throw error;
+    const task = { is: 'keys', change, passwords: otherPasswordsOf(use), mayCreate: ifMissing === 'create' } as const;
+    await this.#run(use, { task, subject: 'keys' }).catch((error) => {
+      if (ifMissing !== 'skip' || codeOf(error) !== 'not-found') throw error;
     });
   }
 
@@ -209,7 +209,8 @@ export class ResticMachine implements BackupMachine {
     const { running, location } = await this.#reach(use, container);
     const repository = { name, location, password: Buffer.from(access.Password).toString('base64'), rate, proxy };
     try {
-      const job = { repository: { ...repository, ...credentials, isReadOnly: access.IsReadOnly, isDamaged }, task };
+      const { IsReadOnly: isReadOnly, IsWorkerKey: isWorkerKey } = access;
+      const job = { repository: { ...repository, ...credentials, isReadOnly, isWorkerKey, isDamaged }, task };
       return await runJob(running.channel, job, { use, clock: this.parts.clock, dump });
     } finally {
       await running.stop();
@@ -225,7 +226,8 @@ export class ResticMachine implements BackupMachine {
     if (running) return { running, location: places.repository };
     const missing = (folder: string, advice: string) =>
       new ShoalError('not-found', `the directory ${folder} does not exist on this node; ${advice}`);
-    if (task.is !== 'prepare') throw missing(location, 'name the node that has it, or mount it');
+    if (task.is === 'prepare' && use.access.IsWorkerKey) throw missing(location, workerKeyAdvice);
+    if (!('mayCreate' in task)) throw missing(location, 'name the node that has it, or mount it');
     if (!task.mayCreate)
       throw missing(location, 'it had backups before: mount it, or create a repository there with `restic init`');
     const inParent = await this.#start(use, container, dirname(location)).catch(ignoreMissingFolder);
@@ -307,6 +309,9 @@ export class ResticMachine implements BackupMachine {
     return Promise.race([work, cancelled]).finally(() => signal.removeEventListener('abort', onAbort));
   }
 }
+
+const otherPasswordsOf = ({ access }: RepositoryUse): string[] =>
+  [access.OtherPassword, access.WorkerKey].flatMap((one) => (one?.length ? Buffer.from(one).toString('base64') : []));
 
 /** Frames have a limited size. */
 async function writeInParts(

@@ -2,6 +2,7 @@ import { codeOf } from '../../../model/errors.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import { checkRepository, testRestore } from '../backups/verification/actions.js';
 import {
+  addWorkerKey,
   backUp,
   changePassword,
   forgetSnapshots,
@@ -42,6 +43,7 @@ export const workActions: Readonly<Record<string, (context: WorkContext) => Prom
   },
   'add-password': (context) => changePassword(context, 'add'),
   'remove-password': (context) => changePassword(context, 'remove'),
+  'add-worker-key': addWorkerKey,
   check: checkRepository,
   verify: testRestore,
 };

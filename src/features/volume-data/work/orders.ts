@@ -20,6 +20,7 @@ import type {
 } from '../../../model/types.js';
 import type { Commit } from '../../../store/view.js';
 import { accessFor } from '../backups/access.js';
+import { awaitsWorkerKey } from '../backups/passwords/worker-keys.js';
 import { listedFiles_max, output_max } from '../machine/backup-machine.js';
 import { withCurrentAliases } from '../mounts/aliased-volumes.js';
 import { hasWorkEnded } from './states.js';
@@ -62,7 +63,8 @@ export class VolumeWorkExchange implements DispatcherFeature {
   ordersOf(nodeID: string): VolumeOrdersInit {
     const { store } = this.options;
     const own = [...store.list('VolumeWork')].filter(
-      ({ NodeID, PeerNodeID, Status }) => (NodeID === nodeID || PeerNodeID === nodeID) && !hasWorkEnded(Status),
+      (work) =>
+        [work.NodeID, work.PeerNodeID].includes(nodeID) && !hasWorkEnded(work.Status) && !awaitsWorkerKey(store, work),
     );
     return {
       Repositories: own.length === 0 ? [] : repositoryDirectories(store),

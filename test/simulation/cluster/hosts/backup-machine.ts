@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { findSuspicion } from '../../../../src/features/volume-data/backups/suspect-snapshots.js';
 import type {
   BackupMachine,
+  KeyChange,
   RepositoryUse,
   SaveRequest,
   SnapshotRestore,
@@ -110,8 +111,10 @@ export class SimulatedBackupMachine implements BackupMachine {
     return this.inRepository(use, () => []);
   }
 
-  changeKeys(): Promise<void> {
-    return Promise.reject(new ShoalError('not-supported', 'a simulated repository has one password'));
+  /** Only for the keys of workers: no scenario rotates a password. */
+  changeKeys(use: RepositoryUse, { ifMissing }: KeyChange): Promise<void> {
+    const key = Buffer.from(use.access.WorkerKey ?? []).toString();
+    return this.inRepository(use, ({ keys }) => void keys.add(key), ifMissing === 'create');
   }
 
   /** Its repository is never damaged. */
@@ -141,7 +144,7 @@ export class SimulatedBackupMachine implements BackupMachine {
       if (use.signal.aborted || !this.steps.alive()) throw new ShoalError('unavailable', 'the work was ended');
       if (repository?.location !== use.location || !repository.isReachable)
         throw new ShoalError('unavailable', `${use.location} cannot be reached`);
-      if (Buffer.from(use.access.Password).toString() !== repository.password)
+      if (![repository.password, ...repository.keys].includes(Buffer.from(use.access.Password).toString()))
         throw new ShoalError('forbidden', `the password of ${use.location} is wrong`);
       repository.exists ||= mayCreate;
       if (!repository.exists) throw new ShoalError('not-found', `there is no repository at ${use.location}`);

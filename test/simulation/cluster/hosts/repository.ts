@@ -15,6 +15,8 @@ export class Repository {
   snapshots: StoredSnapshot[] = [];
   /** With those that were forgotten. */
   readonly made: StoredSnapshot[] = [];
+  /** The passwords that were added. */
+  readonly keys = new Set<string>();
   exists = false;
   isReachable = true;
   onSave: (snapshot: StoredSnapshot, host: Host) => void = () => {};

@@ -6,7 +6,8 @@ import { isFolder } from '../labels.js';
 import { passphraseOf } from '../state-snapshots.js';
 import { isInRepositoryOf, repositoryCheckID } from '../verification/checks.js';
 import { currentRepositoryOf } from '../verification/wanted-checks.js';
-import { fitNodeID } from '../working-nodes.js';
+import { fitManagerID, fitNodeID, isManager } from '../working-nodes.js';
+import { hasStatePassword } from './worker-keys.js';
 
 /** A cluster has one rotation at a time: two could remove each other's keys. */
 export const rotationID = 'password-rotation';
@@ -25,7 +26,8 @@ export function labelledRepositories(view: View): LabelledRepository[] {
     const Repository = record.Location && currentRepositoryOf(view, record);
     if (!Repository) return [];
     const ownNodeID = record.NodeID || record.LastGood?.NodeID || stateSubject(view).NodeID;
-    const NodeID = fitNodeID(view, ownNodeID, isFolder(Repository.Location));
+    const needsManager = hasStatePassword(view, Repository) && !isManager(view, ownNodeID);
+    const NodeID = (needsManager && fitManagerID(view)) || fitNodeID(view, ownNodeID, isFolder(Repository.Location));
     const hasBackups = isInRepositoryOf(record, record.LastGood);
     const key = `${repositoryCheckID(Repository.Location, NodeID)} ${hasBackups || record.Last?.ID}`;
     return { key, Repository, NodeID, hasBackups };

@@ -1,17 +1,19 @@
 import { ShoalError } from '../../../../model/errors.js';
-import type { TaskOf } from '../job.js';
-import { requireRepository } from './repository-jobs.js';
+import type { KeyChange } from '../../machine/backup-machine.js';
 import { type Restic, resticCodes } from './restic.js';
 import { secretFile } from './secret-file.js';
 
 const lockWait_ms = 10 * 60_000;
 
 /** Not `key passwd`: a node that dies in that leaves nobody knowing which password works. */
-export async function changeKeys(restic: Restic, { change, otherPassword }: TaskOf<'keys'>): Promise<void> {
-  const file = secretFile('other-password', Buffer.from(otherPassword, 'base64'));
+export async function changeKeys(restic: Restic, change: KeyChange['change'], passwords: string[]): Promise<void> {
+  for (const password of passwords)
+    await changeKey(restic, change, secretFile('other-password', Buffer.from(password, 'base64')));
+}
+
+async function changeKey(restic: Restic, change: KeyChange['change'], file: string): Promise<void> {
   const run = async (...args: string[]) =>
     restic.check(await restic.runWithLock(['key', ...args], lockWait_ms), 'change the password of');
-  await requireRepository(restic);
   let key = await findKey(restic, file);
   if (change === 'add' && key === undefined) {
     await run('add', `--new-password-file=${file}`, '--user=shoal');

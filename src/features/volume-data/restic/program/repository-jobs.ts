@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createReadStream } from 'node:fs';
 import { ShoalError } from '../../../../model/errors.js';
-import { folderInSnapshot, places, type TaskOf } from '../job.js';
+import { folderInSnapshot, places, type TaskOf, workerKeyAdvice } from '../job.js';
 import type { Outcome } from './restic.js';
 import { type Restic, type ResticRunOptions, resticCodes } from './restic.js';
 import { describeSnapshot, ownTag, type ResticSnapshot } from './snapshot-tags.js';
@@ -19,18 +19,17 @@ async function open(restic: Restic): Promise<boolean> {
   return true;
 }
 
-export async function prepare(
-  restic: Restic,
-  { mayCreate }: TaskOf<'prepare'>,
-  checkIndex: () => Promise<void>,
-): Promise<void> {
+export async function prepare(restic: Restic, mayCreate: boolean, checkIndex: () => Promise<void>): Promise<void> {
   await requireVersion(restic);
   if (await open(restic)) return void (await Promise.all([reportSnapshots(restic), checkIndex()]));
-  if (!mayCreate)
-    throw new ShoalError(
-      'not-found',
-      `there is no repository at ${restic.name}, which had backups before; mount it, or create one with \`restic init\``,
-    );
+  if (mayCreate) return create(restic);
+  const advice = restic.isWorkerKey
+    ? `; ${workerKeyAdvice}`
+    : ', which had backups before; mount it, or create one with `restic init`';
+  throw new ShoalError('not-found', `there is no repository at ${restic.name}${advice}`);
+}
+
+async function create(restic: Restic): Promise<void> {
   const outcome = await restic.run(['init'], { isBrief: true });
   // Another may have been faster.
   if (outcome.code !== 0 && !(await open(restic))) restic.check(outcome, 'create');
@@ -68,8 +67,10 @@ export async function list(restic: Restic): Promise<void> {
   await reportSnapshots(restic);
 }
 
-export async function requireRepository(restic: Restic): Promise<void> {
-  if (!(await open(restic))) throw new ShoalError('not-found', `there is no repository at ${restic.name}`);
+export async function requireRepository(restic: Restic, mayCreate = false): Promise<void> {
+  if (await open(restic)) return;
+  if (!mayCreate) throw new ShoalError('not-found', `there is no repository at ${restic.name}`);
+  await create(restic);
 }
 
 async function reportSnapshots(restic: Restic): Promise<void> {

@@ -11,7 +11,7 @@ import { listSnapshotFiles } from './files-job.js';
 import { restoreInPlace } from './in-place-job.js';
 import { changeKeys } from './keys-job.js';
 import { guardMounts } from './link-guard.js';
-import { forget, list, prepare, readDump } from './repository-jobs.js';
+import { forget, list, prepare, readDump, requireRepository } from './repository-jobs.js';
 import { Restic } from './restic.js';
 import { restore } from './restore-job.js';
 import { type DumpInput, save } from './save-job.js';
@@ -29,15 +29,19 @@ async function* readFrames() {
 }
 
 async function work(restic: Restic, { task }: Job, onDump: DumpInput): Promise<void> {
-  if (task.is === 'prepare') await prepare(restic, task, () => dropLostPacks(restic));
-  else if (task.is === 'save') await save(restic, task, onDump);
+  if (task.is === 'prepare') {
+    await prepare(restic, task.mayCreate, () => dropLostPacks(restic));
+    await changeKeys(restic, 'add', task.passwords);
+  } else if (task.is === 'keys') {
+    await requireRepository(restic, task.mayCreate);
+    await changeKeys(restic, task.change, task.passwords);
+  } else if (task.is === 'save') await save(restic, task, onDump);
   else if (task.is === 'forget') await forget(restic, task);
   else if (task.is === 'read') await readDump(restic, task);
   else if (task.is === 'list') await list(restic);
   else if (task.is === 'check') await checkOrRepair(restic, task);
   else if (task.is === 'files') await listSnapshotFiles(restic, task);
   else if (task.is === 'restore-in-place') await restoreInPlace(restic, task);
-  else if (task.is === 'keys') await changeKeys(restic, task);
   else await restore(restic, task);
 }
 

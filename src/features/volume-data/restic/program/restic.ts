@@ -3,7 +3,7 @@ import { createInterface } from 'node:readline';
 import { maskOutput } from '../../../../model/access/mask-output.js';
 import { ShoalError } from '../../../../model/errors.js';
 import { tryParseJSON } from '../../../../model/text.js';
-import { type JobReport, places, type RepositoryAccess } from '../job.js';
+import { type JobReport, places, type RepositoryAccess, workerKeyAdvice } from '../job.js';
 import { secretFile } from './secret-file.js';
 import { SSHClient } from './ssh-client.js';
 
@@ -40,6 +40,7 @@ export interface Outcome {
 export class Restic {
   readonly name: string;
   readonly isDamaged: boolean;
+  readonly isWorkerKey: boolean;
   readonly #options: string[] = ['--json'];
   readonly #environment: NodeJS.ProcessEnv;
   readonly #secrets: string[];
@@ -55,6 +56,7 @@ export class Restic {
     const password = Buffer.from(access.password, 'base64');
     this.name = name;
     this.isDamaged = access.isDamaged ?? false;
+    this.isWorkerKey = access.isWorkerKey ?? false;
     const secretValues = Object.entries(environment).filter(([key]) => /KEY|TOKEN|EXTERNAL_ID/.test(key));
     this.#secrets = [
       password.toString().trim(),
@@ -168,7 +170,7 @@ export class Restic {
     if (code === 0) return;
     if (code === resticCodes.missing) throw new ShoalError('not-found', `there is no repository at ${name}`);
     if (code === resticCodes.wrongPassword)
-      throw new ShoalError('failed-precondition', `the password is wrong for the repository ${name}`);
+      throw new ShoalError('failed-precondition', `the password is wrong for the repository ${name}${this.isWorkerKey ? `, or this node has no key: ${workerKeyAdvice}` : ''}`);
     if (code === resticCodes.locked)
       throw new ShoalError('unavailable', `the repository ${name} is still locked by another process: ${complaint}`);
     throw new ShoalError('unavailable', `cannot ${what} the repository ${name}: ${complaint || 'restic was killed'}`);
