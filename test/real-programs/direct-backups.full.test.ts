@@ -135,6 +135,21 @@ describe('a server whose volumes fill most of its disk', function () {
       assert.equal(found, 'new\nkept\nthumb\nsort\n50000000\n/etc');
     });
 
+    it('restores hard links in place, and leaves alone those of other paths', async () => {
+      await inside(`mkdir /db/in; cd /db/in; head -c 9000000 /dev/urandom >big; ln big twin; ln big ../outside
+        echo 1 >same; ln same ../same; echo 2 >one; echo 2 >two`);
+      const describeFiles = () => inside('cd /db/in; md5sum *; stat -c %h same one');
+      const saved = await describeFiles();
+      await type('volume backup app');
+      await inside('cd /db/in; printf change | dd of=big bs=1 seek=8900000 conv=notrunc; ln -f one two');
+      const changed = await inside('md5sum /db/outside');
+      await type('volume restore -f --path /in db');
+      assert.equal(await describeFiles(), saved);
+      assert.equal(await inside('test /db/in/big -ef /db/in/twin; md5sum /db/outside'), changed);
+      await inside('rm -r /db/in /db/outside /db/same');
+      await type('volume backup --accept app');
+    });
+
     it('restores a directory, but not over what has been excluded since', async () => {
       await type('service update -d --volume-backup-exclude /db/tmp,/photos/t/new/cache app');
       await inside('cd /photos/t; mkdir new; touch new/cache extra ../beside; echo bad >one');

@@ -42,6 +42,31 @@ export async function visitFiles(
   );
 }
 
+/**
+ * Reads all directories below the paths into restic's cache, and throws unless they are safe to restore. restic 0.18 empties a directory that it cannot
+ * read, and writes through a symbolic link that has the name of another entry.
+ */
+export async function requireSoundTree(restic: Restic, snapshotID: string, paths: readonly string[]): Promise<void> {
+  // Directories are listed depth first and in order, so entries with one name follow each other at their depth.
+  const lastByDepth: ResticNode[] = [];
+  let duplicate: string | undefined;
+  const onMessage = (said: unknown) => {
+    const node = said as ResticNode;
+    if (node.path === undefined) return;
+    const depth = node.path.split('/').length;
+    const last = lastByDepth[depth];
+    if (last?.path === node.path && [last.type, node.type].includes('symlink')) duplicate ??= node.path;
+    lastByDepth[depth] = node;
+  };
+  const args = ['ls', '--no-lock', '--recursive', '--', snapshotID, ...paths];
+  restic.check(await restic.run(args, { onMessage }), 'restore from');
+  if (duplicate === undefined) return;
+  throw new ShoalError(
+    'failed-precondition',
+    `the snapshot ${snapshotID.slice(0, 8)} is invalid: it has a symbolic link and another entry at ${restic.describe(duplicate)}`,
+  );
+}
+
 export async function listSnapshotFiles(restic: Restic, task: TaskOf<'files'>): Promise<void> {
   const Files: SnapshotFile[] = [];
   let position = 0;

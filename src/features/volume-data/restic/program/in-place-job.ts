@@ -9,7 +9,8 @@ import { withExcluded } from '../../machine/volume-paths.js';
 import type { TaskOf } from '../job.js';
 import { folderInSnapshot } from '../job.js';
 import { requireRoom } from './disk-room.js';
-import { pathInSnapshot, visitFiles } from './files-job.js';
+import { pathInSnapshot, requireSoundTree, visitFiles } from './files-job.js';
+import { removeChangedLinks } from './hard-links.js';
 import { excludeAllBut, excludePath, excludeUnselected } from './path-patterns.js';
 import { askForSnapshots, requireSnapshot } from './repository-jobs.js';
 import type { Restic } from './restic.js';
@@ -35,18 +36,22 @@ const refusal = (why: string) => new ShoalError('failed-precondition', why);
 export async function restoreInPlace(restic: Restic, task: InPlaceTask): Promise<void> {
   const snapshot = await requireSnapshot(restic, task.snapshotID);
   const targets = Object.keys(task.live).map((volume) => targetOf(task, snapshot, volume));
+  await requireSoundTree(
+    restic,
+    snapshot.id,
+    targets.map(({ path }) => path),
+  );
   if (task.step === 'check') return checkTargets(restic, task, snapshot, targets);
   const former = await saveReplacedData(restic, task, snapshot, targets);
   restic.report({ is: 'finding', finding: { IsUndecided: true, Snapshots: former.map(describeSnapshot) } });
   for (const target of targets) {
-    const folder = folderInSnapshot(target.volume);
+    const { base, path, volume } = target;
+    const folder = folderInSnapshot(volume);
     const root = openRootFolder(folder);
-    await runRestore(
-      restic,
-      [`${snapshot.id}:${target.base}`, `--target=${target.base}`, '--delete', ...filtersOf(target)],
-      folder,
-      root,
-    );
+    const selection = [`${snapshot.id}:${base}`, `--target=${base}`, ...filtersOf(target)];
+    const paths = target.selection.included?.map((name) => `${folder}/${name}`) ?? [path];
+    await removeChangedLinks(restic, { selection, base, paths, excluded: excludedPathsOf(target) });
+    await runRestore(restic, [...selection, '--delete'], folder, root);
     await syncFileSystem(root);
   }
 }

@@ -170,7 +170,10 @@ export class Restic {
     if (code === 0) return;
     if (code === resticCodes.missing) throw new ShoalError('not-found', `there is no repository at ${name}`);
     if (code === resticCodes.wrongPassword)
-      throw new ShoalError('failed-precondition', `the password is wrong for the repository ${name}${this.isWorkerKey ? `, or this node has no key: ${workerKeyAdvice}` : ''}`);
+      throw new ShoalError(
+        'failed-precondition',
+        `the password is wrong for the repository ${name}${this.isWorkerKey ? `, or this node has no key: ${workerKeyAdvice}` : ''}`,
+      );
     if (code === resticCodes.locked)
       throw new ShoalError('unavailable', `the repository ${name} is still locked by another process: ${complaint}`);
     throw new ShoalError('unavailable', `cannot ${what} the repository ${name}: ${complaint || 'restic was killed'}`);
@@ -195,6 +198,7 @@ export interface ResticMessage {
   message?: string;
   error?: { message?: string };
   item?: string;
+  action?: string;
   total_bytes?: number;
   bytes_done?: number;
   bytes_restored?: number;

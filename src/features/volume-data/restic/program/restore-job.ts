@@ -5,6 +5,7 @@ import { openRootFolder, syncFileSystem } from '../../copier/system-calls.js';
 import { emptyFolder } from '../../copier/tree-receiver.js';
 import { folderInSnapshot, places, type TaskOf } from '../job.js';
 import { requireRoom, shortageAt } from './disk-room.js';
+import { requireSoundTree } from './files-job.js';
 import { readAndDiscard, requireSnapshot } from './repository-jobs.js';
 import { type Restic, type ResticMessage, resticCodes } from './restic.js';
 import { describeSnapshot, type ResticSnapshot, roomOf } from './snapshot-tags.js';
@@ -33,6 +34,11 @@ export async function restore(
   if (unwritten.length > 0) await verifyByReading(restic, snapshot, unwritten);
   if (written.length === 0) return;
   requireRoom(folders[0]!, 'the backup', roomFor(written), shortageAdvice);
+  await requireSoundTree(
+    restic,
+    snapshot.id,
+    describeSnapshot(snapshot).IsDump ? snapshot.paths : written.map(folderInSnapshot),
+  );
   const roots = folders.map(openRootFolder);
   try {
     await runRestore(restic, selection, folders[0]!, roots[0]!);
