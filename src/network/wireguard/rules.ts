@@ -27,6 +27,7 @@ export function withWireGuardRules(rules: Rulesets, topology: NetworkTopology, n
 
 function withTransport(rules: Ruleset, topology: NetworkTopology, self: NetworkPeer): Ruleset {
   const { DataPathPort: port } = self;
+  const address = topology.localAddress ?? self.Address;
   const isChecking = !sendsEncrypted(self);
   const elements = new Map(otherPeers(topology, self.ID).map((peer) => [wireGuardAddress(peer), peer.Address]));
   const sets = new Map(rules.sets).set('wireguard_peers', {
@@ -42,6 +43,14 @@ function withTransport(rules: Ruleset, topology: NetworkTopology, self: NetworkP
     });
   const chains = {
     wireguard_output: filterChain('output', -305, `oifname "${wireGuardDevice}" notrack`),
+    /**
+     * WireGuard cannot be bound to an address, and would send from the one that the route prefers. Firewalls expect the data path address, as of
+     * VXLAN. A chain of the type route lets routing rules by source see it too.
+     */
+    wireguard_source: {
+      hook: 'type route hook output priority -305; policy accept',
+      rules: [`udp sport ${wireGuardPort(port)} udp dport ${port} @th,64,8 1-4 ip saddr set ${address}`],
+    },
     /** WireGuard carries the tunnel and nothing else. An unpacked packet inherits the mark of its VXLAN packet. */
     wireguard_prerouting: filterChain(
       'prerouting',
@@ -54,7 +63,7 @@ function withTransport(rules: Ruleset, topology: NetworkTopology, self: NetworkP
     wireguard_input: filterChain(
       'input',
       -285,
-      `${decrypted} ip saddr set ip saddr map @wireguard_peers ip daddr set ${topology.localAddress ?? self.Address} ${acceptPacket}`,
+      `${decrypted} ip saddr set ip saddr map @wireguard_peers ip daddr set ${address} ${acceptPacket}`,
     ),
     /** After all firewalls. WireGuard's messages begin with their type, and it replies to their source port. */
     wireguard_accepted: filterChain(

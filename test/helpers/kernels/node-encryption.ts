@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import type { NetworkPeer } from '../../../src/model/types.js';
+import { probedSet } from '../../../src/network/wireguard/rules.js';
 import { eventually } from '../eventually.js';
 import { type KernelCluster, proxyUser } from './kernel-cluster.js';
 import { clientAddress, nodeAddress } from './namespace-network.js';
@@ -49,6 +50,18 @@ export function nodeEncryptionContract(cluster: () => KernelCluster, isInKernel:
     if (isInKernel) assert.match(await run('node1', 'ip -d link show shw0'), /\bwireguard\b/);
     await exchange(older);
     assert.notEqual((await captured()).readable, 0);
+  });
+
+  it("sends from the data path address, although the route prefers one that the peer's firewall drops", async () => {
+    const [other, toPeer] = ['192.0.2.201', `${nodeAddress(2)}/32 dev eth0`];
+    await cluster().machine.ip('node1', `addr add ${other}/32 dev eth0`, `route add ${toPeer} src ${other}`);
+    await run('node2', `nft insert rule ip host c ip saddr ${other} counter drop`);
+    // Within a session, WireGuard keeps the address at which it last received.
+    await run('node1', 'ip link del shw0');
+    await run('node2', `nft flush set ip shoal ${probedSet}`);
+    await eventually(async () => (await refresh().then(() => heardBy(1))).includes(1), 'its probe arrives', 120_000);
+    assert.match(await run('node2', 'nft list chain ip host c'), /counter packets 0 /);
+    await cluster().machine.ip('node1', `route del ${toPeer}`, `addr del ${other}/32 dev eth0`);
   });
 
   it('encrypts old and new connections on every path, at the same port and without fragments', async () => {
