@@ -66,11 +66,16 @@ export const quantities: Record<string, Rule & { command: string }> = {
   'engine data (KiB)': { command: 'size "$data"', tolerance: 8 * MiB },
   '/run (KiB)': { command: 'size /run', tolerance: 64 },
   'state files': {
-    command: 'count find "$state" -name logs -prune -o -name archives -prune -o -name raft -prune -o -print',
+    command:
+      'count find "$state" -name logs -prune -o -name archives -prune -o -name spares -prune -o -name raft -prune -o -print',
     tolerance: 3,
   },
-  'other state (KiB)': { command: 'size --exclude=raft --exclude=logs --exclude=archives "$state"', tolerance: 128 },
+  'other state (KiB)': {
+    command: 'size --exclude=raft --exclude=logs --exclude=archives --exclude=spares "$state"',
+    tolerance: 128,
+  },
   'image archives (KiB)': { command: `files '*/images/archives/*'`, tolerance: 5 * MiB },
+  'spare images (KiB)': { command: `files '*/images/spares/*'`, tolerance: 5 * MiB },
   // The task history is not always full.
   'stored objects': { command: `metric 'swarm_manager_.*_total.*'`, tolerance: 4 },
 

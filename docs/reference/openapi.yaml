@@ -6917,6 +6917,7 @@ components:
           type: string
         Images:
           type: number
+          description: with their spare copies
         Containers:
           type: number
           description: the writable layers of containers

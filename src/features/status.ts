@@ -18,6 +18,7 @@ export { readinessStatus } from './readiness/status.js';
 export { redundancyStatus } from './redundancy/status.js';
 export { probeStatus } from './releases/probe/status.js';
 export { schedulesStatus } from './schedules/status.js';
+export { spareImagesStatus } from './spare-images/status.js';
 export { stacksStatus } from './stacks/status.js';
 export { endedBackupsStatus } from './volume-data/backups/ended-backups.js';
 export { passwordRotationStatus } from './volume-data/backups/passwords/status.js';

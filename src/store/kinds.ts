@@ -77,6 +77,7 @@ export const kinds: { readonly [K in ObjectKind]: Kind<ObjectTypes[K]> } = {
   Delivery: { word: 'delivery', onlyByAdmins: 'seen' },
   ManagerReport: { word: 'report of a manager', onlyByAdmins: 'seen' },
   ImageCheck: { word: 'image check', onlyByAdmins: 'seen' },
+  SpareImage: { word: 'spare image', stackOf: ({ Stack }) => Stack, onlyByAdmins: 'changed' },
   Recovery: { word: 'recovery', onlyByAdmins: 'seen' },
   ClusterUpgrade: { word: 'upgrade', onlyByAdmins: 'changed' },
   StackProject: { word: 'project', stackOf: ({ ID }) => ID, onlyByAdmins: false },

@@ -61,7 +61,9 @@ describe('the disks of real engines, with default settings', function () {
   /** By du(1), without the mounts of running containers. */
   async function diskUse(host = worker()): Promise<number> {
     const root = await dockerOutput(host, 'info', '-f', '{{.DockerRootDir}}');
-    return Number.parseInt((await host.exec(['du', '-sxB1', '--exclude=*.db', root])).stdout, 10);
+    const spares = join(lab().layout.host(host.index).stateDirectory, 'images/spares/blobs');
+    const { stdout } = await host.exec(['du', '-csxB1', '--exclude=*.db', root, spares]);
+    return Number.parseInt(stdout.trim().split('\n').at(-1)!, 10);
   }
 
   it('lose the bytes that prune reports, and keep volumes and the images of the owner', async () => {

@@ -1,4 +1,5 @@
 import { specChanges } from '../../manager/dry-run/spec-changes.js';
+import { imagesOfDrain } from '../../manager/images/spare-nodes.js';
 import { waitsOnLoss } from '../../manager/volumes/lost-data.js';
 import { complete } from '../../model/encoding/codec.js';
 import { fromJSON, toJSON } from '../../model/encoding/message-json.js';
@@ -7,6 +8,7 @@ import { labelWarnings } from '../../model/labels/label-warnings.js';
 import { flappingOf } from '../../model/node/probation.js';
 import type { Node, OperationInit } from '../../model/types.js';
 import { validateNodeSpec } from '../../model/validate/node.js';
+import type { View } from '../../store/view.js';
 import type { ManagerBackend } from '../backend.js';
 import { parseFilters } from '../http/filters.js';
 import { readRequiredJSON } from '../http/request-body.js';
@@ -57,17 +59,19 @@ async function list(api: Api, context: RequestContext): Promise<void> {
     found.push(node);
   }
   const managers = manager.managers();
-  await sendJSONList(context, found, (node) => nodeToJSON(managers, node, api.clock.now()));
+  await sendJSONList(context, found, (node) => nodeToJSON(view, managers, node, api.clock.now()));
 }
 
 async function inspect(api: Api, context: RequestContext): Promise<void> {
   const manager = requireManager(api);
-  const node = resolveReference(await manager.read(), 'Node', context.params.id!);
-  sendJSON(context, 200, nodeToJSON(manager.managers(), node, api.clock.now()));
+  const view = await manager.read();
+  const node = resolveReference(view, 'Node', context.params.id!);
+  sendJSON(context, 200, nodeToJSON(view, manager.managers(), node, api.clock.now()));
 }
 
 /** A node with its place among the managers, which is Raft's to know. */
 function nodeToJSON(
+  view: View,
   managers: ReturnType<ManagerBackend['managers']>,
   node: Node,
   now_ms: number,
@@ -81,11 +85,11 @@ function nodeToJSON(
           Reachability: status.reachable ? ('reachable' as const) : ('unreachable' as const),
           Addr: status.address,
         };
-  const flapping = flappingOf(node, now_ms);
-  const Status = flapping && {
+  const notes = [flappingOf(node, now_ms), imagesOfDrain(view, node)].filter((note) => note !== undefined);
+  const Status = notes[0] && {
     ...node.Status!,
-    Message: [node.Status!.Message, flapping.text].filter((text) => text !== '').join('; '),
-    Reasons: [...node.Status!.Reasons, ...flapping.reasons],
+    Message: [node.Status!.Message, ...notes.map(({ text }) => text)].filter((text) => text !== '').join('; '),
+    Reasons: [...node.Status!.Reasons, ...notes.flatMap(({ reasons }) => reasons)],
   };
   return toJSON('Node', { ...node, Status: Status ?? node.Status, ManagerStatus });
 }

@@ -1,3 +1,4 @@
+import { imageNames, imagesOnlyOn } from '../../manager/images/spare-nodes.js';
 import { deferredNodeOf, isUnderWay, replicaOf } from '../../manager/volumes/changes.js';
 import { managedDirectoriesOf } from '../../manager/volumes/host-directories.js';
 import { anonymousLocationOf, tracksData } from '../../manager/volumes/implicit-mounts.js';
@@ -23,7 +24,7 @@ import type { DataChange, DataLoss } from './data-change.js';
 /** What a node's drain or removal costs. `movesVolumes`: see `findDataLosses`. */
 export function lossesOfNode({ before, after }: DataChange, node: Node, movesVolumes?: boolean): DataLoss[] {
   const next = after.get('Node', node.ID);
-  if (next === undefined) return lossesOfRemoval(before, node);
+  if (next === undefined) return [...lossesOfRemoval(before, node), ...imagesOfRemoval(before, node)];
   if (next.Spec?.Availability !== 'drain') return [];
   const moves = [...after.list('VolumeChange')].filter(
     (one) => isUnderWay(one) && !one.IsCancelled && one.FromNodeID === node.ID,
@@ -72,6 +73,19 @@ export function leftOutOfDrain(view: View, nodeID: string): string[] {
       .map((mount) => leftOutWarning('the drain', { Name, Labels }, mount));
   });
   return [...new Set(warnings)];
+}
+
+function imagesOfRemoval(view: View, node: Node): DataLoss[] {
+  const [images, name] = [imagesOnlyOn(view, node), nodeDisplayName(node)];
+  if (images.length === 0) return [];
+  const first = node.Status?.State === 'ready' ? 'copy it first' : `bring ${name} back, and copy it`;
+  return [
+    {
+      services: [],
+      message: `${name} has the only available copy of ${imageNames(images)}, which no registry provides: new tasks and rollbacks that need it are rejected`,
+      remedy: `${first}: shoal node drain ${nodeReference(view, node)}`,
+    },
+  ];
 }
 
 function lossesOfRemoval(view: View, node: Node): DataLoss[] {

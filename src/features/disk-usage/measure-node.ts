@@ -36,8 +36,8 @@ export async function measureUse(node: MeasuredNode): Promise<DiskReportInit> {
 async function startMeasuringUse(node: MeasuredNode): Promise<ReportParts> {
   const { dataDirectory = '' } = await node.engine.info();
   return {
-    "the size of the engine's data": node.disk.measure().then((sizes) => ({
-      Images: sizes.images_bytes,
+    "the size of the engine's data": node.disk.measure().then(async (sizes) => ({
+      Images: sizes.images_bytes + (await node.unused.spares.size_bytes()),
       Containers: sizes.containers_bytes,
       Volumes: sizes.volumes_bytes,
       BuildCache: totalSize(sizes.buildCache),

@@ -24,6 +24,8 @@ export function pruneNode(
       if (DryRun) return { ...part, images: part.images.map(({ image }) => image), failures: [] };
       return isEstimate ? removeAndMeasure(unused, disk, part) : unused.remove(part);
     };
+    const spares_bytes = (await unused.spares.size_bytes()) - (await unused.spares.size_bytes(survey.unused));
+    if (!DryRun) await unused.spares.remove(survey.unused);
     const cache = await remove({ ...plan, images: [] }); // first, as it holds layers of the images
     const { images, failures, measured_bytes } = await remove({ ...plan, buildCache: [] });
     // The containerd image store counts build cache as images too, and calls records shared that no image has.
@@ -32,7 +34,7 @@ export function pruneNode(
     return {
       Images: images.map(({ id, names, digests = [] }) => ({ ID: id, Names: [...names, ...digests] })),
       BuildCacheRecords: cache.buildCache.length,
-      Reclaimed: (measured_bytes ?? layers.freedBy(images)) + cache_bytes,
+      Reclaimed: (measured_bytes ?? layers.freedBy(images)) + cache_bytes + spares_bytes,
       IsEstimate: isEstimate && measured_bytes === undefined,
       UntaggedImages: withUntagged.filter(({ deletes }) => deletes).length - planned.length,
       Warnings: [...cache.failures, ...failures],

@@ -5,7 +5,7 @@ import type { OperationInit, TransactionInit } from '../../model/types.js';
 import type { AskWeb, RegistryWay } from '../../model/web-request.js';
 import type { Member, RaftStatus } from '../../raft/node.js';
 import type { Change, View } from '../../store/view.js';
-import type { NodeImageNames } from '../images/image-offers.js';
+import type { NodeImageNames, SpareNodes } from '../images/image-offers.js';
 import type { LoadSource } from '../usage/service-load.js';
 
 /** What controllers reach outside the cluster. A dry run has none of it, and a simulation its own. */
@@ -26,6 +26,8 @@ export interface ControllerInputs extends OutsideAccess {
   load?: LoadSource;
   /** Undefined in a dry run. */
   images?: NodeImageNames;
+  /** Undefined in a dry run. */
+  spareNodes?: SpareNodes;
   /** For waits that no change of the time of day may shorten. Undefined in a dry run. */
   monotonic_ms?: () => number;
   /** The highest feature level that this manager supports: lower ones are for simulations of mixed versions. */

@@ -73,10 +73,11 @@ export class ImageDirectory {
     await this.options.store.read(); // a new leader may still have to apply the entry with the task
     const tasks = this.tasksWithImage(nodeID, Image);
     const isForTask = tasks.length > 0;
-    if (!isForTask && !this.backsUpImage(nodeID, Image))
+    const isForSpare = this.options.view.get('SpareImage', Image)?.Spares.some(({ NodeID }) => NodeID === nodeID);
+    if (!isForTask && !isForSpare && !this.backsUpImage(nodeID, Image))
       throw new ShoalError('forbidden', `node ${nodeID} has no task with image ${Image.slice(0, 300)}`);
     const found = await this.search(Image);
-    const skipsForeign = tasks.some((task) => mayUseRegistryOfTeam(this.options.view, task));
+    const skipsForeign = isForSpare || tasks.some((task) => mayUseRegistryOfTeam(this.options.view, task));
     const holders = found.holders
       .filter(({ node, offer }) => node.ID !== nodeID && !(skipsForeign && offer.IsForeign))
       .sort(compareHolders);
@@ -86,7 +87,7 @@ export class ImageDirectory {
     if (best === undefined || !(best.offer.IsLocal || RegistryFailed)) return {};
     const { ImageID, IsLocal } = best.offer;
     const sources = new Set([
-      ...(isForTask ? this.distributions.join(Image, ImageID, nodeID) : []), // a backup keeps nothing to pass on
+      ...(isForTask ? this.distributions.join(Image, ImageID, nodeID) : []), // a backup or a spare has nothing to pass on
       ...holders.filter(({ offer }) => offer.ImageID === ImageID).map(({ node }) => node.ID),
     ]);
     const allowed = [...sources].slice(0, holders_max).map(async (sourceID) => {

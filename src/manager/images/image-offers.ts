@@ -7,8 +7,8 @@ import { codeOf, messageOf, ShoalError } from '../../model/errors.js';
 import { usesImageReports } from '../../model/node/image-reports.js';
 import type { ImageOrigin } from '../../model/service/image-origin.js';
 import { imageNameOf } from '../../model/service/image-pin.js';
-import type { Node, OfferImageRequestInit, OfferImageResponse } from '../../model/types.js';
-import { callThrough } from '../../security/grpc-calls.js';
+import type { Node, OfferImageRequestInit, OfferImageResponse, SaveSpareRequest } from '../../model/types.js';
+import { callOnce, callThrough } from '../../security/grpc-calls.js';
 import type { Dialer } from '../../security/identity.js';
 import type { View } from '../../store/view.js';
 import { isMarkedSilent } from '../dispatcher/reports/node-state.js';
@@ -46,6 +46,11 @@ export interface NodeImageNames {
   keep(nodeID: string, reference: string): Promise<void>;
 }
 
+/** What the leader asks the nodes to give images their spare copies. */
+export type SpareNodes = Pick<ImageOffers, 'search' | 'saveSpare'>;
+
+/** The node goes on after this time, and the next call waits for the same work. */
+const saveTimeout_ms = 3_600_000;
 const limits = { timeout_ms: 5_000, connect_ms_max: 3_000 };
 /** For one image. */
 const concurrentOffers_max = 64;
@@ -99,6 +104,14 @@ export class ImageOffers implements NodeImageNames {
     if (node?.Status?.State === 'ready') await this.offer(node, { Image: reference });
   }
 
+  /** Resolves once the node has a spare copy of the image. Throws the node's error, and `unavailable`. */
+  async saveSpare(node: Node, request: SaveSpareRequest): Promise<void> {
+    const { dialer, dialAddress } = this.options;
+    const options = { credentials: dialer.credentials({ nodeID: node.ID }), timeout_ms: saveTimeout_ms };
+    const call = callOnce('ImageSource', 'SaveSpare', dialAddress(offerAddressOf(node)), request, options);
+    await this.unlessGone(node.ID, call, ({ Status }) => Status?.State === 'ready');
+  }
+
   /** Searches for one image share the questions that are not sent yet, so no answer is older than the search. */
   async search(image: string): Promise<Search> {
     const nodes = await this.nodesToAsk(image);
@@ -137,6 +150,8 @@ export class ImageOffers implements NodeImageNames {
     // While a lost manager was waited for, its nodes have moved to the others.
     if (skippable.size < managerIDs.size) await Promise.all(Array.from(skippable.keys(), askManager));
     const pinned = pinnedNodes(this.options.view, Image);
+    // Reports list only what engines have.
+    for (const { NodeID } of this.options.view.get('SpareImage', Image)?.Spares ?? []) pinned.add(NodeID);
     return ready().filter(
       ({ ID, Spec, Status }) =>
         Spec?.Role === 'manager' || pinned.has(ID) || !skippable.get(Status!.SessionManager)?.has(ID),

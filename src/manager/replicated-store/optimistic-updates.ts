@@ -18,6 +18,7 @@ import type {
   RecoveryInit,
   SecretInit,
   ServiceInit,
+  SpareImageInit,
   TaskInit,
   VolumeBackupInit,
   VolumeChangeInit,
@@ -44,6 +45,7 @@ interface Updatable {
   Recovery: RecoveryInit;
   Secret: SecretInit;
   Service: ServiceInit;
+  SpareImage: SpareImageInit;
   Task: TaskInit;
   Volume: VolumeInit;
   VolumeBackup: VolumeBackupInit;

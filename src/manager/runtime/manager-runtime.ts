@@ -236,6 +236,7 @@ export class ManagerRuntime {
           ...this.#options.outside,
           load,
           images: this.images,
+          spareNodes: this.images,
           monotonic_ms: () => clock.monotonic(),
         }),
       store: this.#store,

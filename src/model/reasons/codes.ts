@@ -232,6 +232,10 @@ export interface ReasonFacts {
 
   /** The node went down and came back `returns` times in a row. Before `until`, it gets only tasks that no other node can run. */
   'node-flaps': 'returns' | 'until';
+  /** The node is drained, and other nodes are still making spare copies of these images. */
+  'images-leaving': 'images';
+  /** The node is drained, and has the only available copy of these images, because no other node can take them. */
+  'images-staying': 'images' | 'cause';
   /** The node gets no new tasks because of its Docker Engine disk. `lacks` is `space`, `inodes`, `read-only`, or `writes` if writes have failed. `consumers` says what takes the most space, and is empty until that is measured. */
   'disk-low': 'directory' | 'lacks' | 'consumers';
   /** Like `disk-low`, but for the disk of the state directory. The node still gets new tasks. */

@@ -30,6 +30,7 @@ const allowedRoles: ReadonlyMap<string, readonly CallerRole[]> = new Map([
   ['/shoal.ImageSource/Describe', nodes],
   ['/shoal.ImageSource/Offer', managers],
   ['/shoal.ImageSource/Read', nodes],
+  ['/shoal.ImageSource/SaveSpare', managers],
   ['/shoal.ManagerDiscovery/Announce', managers],
   ['/shoal.ManagerPeers/Drained', managers],
   ['/shoal.Membership/JoinRaft', managers],

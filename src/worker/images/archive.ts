@@ -114,7 +114,7 @@ function isLarge({ Size, Data, LinkTarget }: ImageFile): boolean {
 }
 
 /** The two files that hold the image's name, one for each kind of image store, with another one. Others stay as they are. */
-function renamed({ Name, Data }: ImageFile, image: string): Uint8Array | string {
+export function renamed({ Name, Data }: ImageFile, image: string): Uint8Array | string {
   if (Name === 'manifest.json') {
     const manifests = parseArchiveFile<{ RepoTags?: string[] | null }[]>(Name, Data);
     return JSON.stringify(manifests.map((manifest) => ({ ...manifest, RepoTags: [image] })));

@@ -18,6 +18,11 @@ export interface ArchiveLease {
   release(options?: { isLastUse: boolean }): void;
 }
 
+export interface OfferedArchive extends ArchiveLease {
+  /** See ImageCopy. */
+  originID: string;
+}
+
 /** The archives of images that this node sends or receives, on disk while they are used and a little longer. */
 export class ImageArchives {
   private readonly entries = new Map<string, Entry>();

@@ -1,7 +1,7 @@
 import { exponentialDelay } from '../../model/async/backoff.js';
 import { pause } from '../../model/async/pause.js';
 import { codeOf, type ErrorCode, messageOf } from '../../model/errors.js';
-import type { ArchiveLease } from './image-archives.js';
+import type { OfferedArchive } from './image-archives.js';
 import {
   type FetchOptions,
   type ImageReceiverOptions,
@@ -34,9 +34,13 @@ export class ImageReceiver {
     return transfer?.run();
   }
 
-  /** The whole archive of an image that another node has, which this node's engine does not get. Undefined if none has it. */
-  async download(image: string, signal: AbortSignal): Promise<ArchiveLease | undefined> {
-    const transfer = await this.start(image, { signal, registryFailed: true, needsAllLayers: true, onProgress() {} });
+  /** The archive of an image that another node has, which this node's engine does not get. Undefined if none has it. */
+  async download(
+    image: string,
+    signal: AbortSignal,
+    leftOut: FetchOptions['leftOut'] = () => new Set(),
+  ): Promise<OfferedArchive | undefined> {
+    const transfer = await this.start(image, { signal, registryFailed: true, leftOut, onProgress() {} });
     return transfer?.downloadArchive();
   }
 

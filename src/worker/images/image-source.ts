@@ -18,11 +18,12 @@ import type { IdentityOf } from '../../security/identity.js';
 import { ImageArchive } from './archive.js';
 import { findCopy } from './find-copy.js';
 import type { FlushedImages } from './flushed-images.js';
-import type { ArchiveLease, ImageArchives } from './image-archives.js';
+import type { ArchiveLease, ImageArchives, OfferedArchive } from './image-archives.js';
 import type { ImageCopies } from './image-copies.js';
 import type { ImageNames } from './image-names.js';
 import type { ImageStore, StoredImage } from './image-store.js';
 import type { PinnedImages } from './pinned-images.js';
+import type { Spare, SpareStore } from './spare-store.js';
 
 /** Longer than an image travels; managers renew it with each answer to the reading node. */
 const permission_ms = 6 * 3_600_000;
@@ -35,6 +36,7 @@ export interface ImageSourceOptions {
   names: ImageNames;
   flushed: FlushedImages;
   pinned: PinnedImages;
+  spares: SpareStore;
   identityOf: IdentityOf;
   clock: Clock;
   /** Resolves once this node knows which images it is about to receive. */
@@ -48,7 +50,7 @@ export class ImageSource {
 
   constructor(private readonly options: ImageSourceOptions) {}
 
-  handlers(): ImageSourceHandlers {
+  handlers(): Pick<ImageSourceHandlers, 'Offer' | 'Describe' | 'Read'> {
     return {
       Offer: unaryHandler<OfferImageRequest, OfferImageResponseInit>((request) => this.offer(request)),
       Describe: unaryHandler<DescribeImageRequest, ImageDescriptionInit>(async ({ ImageID }, call) => {
@@ -74,6 +76,18 @@ export class ImageSource {
   async findOriginal(image: string): Promise<OfferImageResponseInit> {
     const { copies, clock } = this.options;
     const [name, found] = await this.findNamed(image);
+    const spare = found === undefined || found.isForeign ? await this.options.spares.find(image) : undefined;
+    if (spare) {
+      const { originID: ImageID, builtFor } = spare;
+      return {
+        ImageID,
+        IsLocal: true,
+        IsCopy: true,
+        Origin: 'local',
+        BuiltFor: builtFor || undefined,
+        Now: clock.now(),
+      };
+    }
     if (found === undefined) return {};
     this.options.flushed.flushIfNew(found.id).catch(() => {}); // a build is being deployed, perhaps to other nodes only
     const copy = (await copies.all()).find((one) => normaliseImageName(one.name) === name && one.localID === found.id);
@@ -105,9 +119,14 @@ export class ImageSource {
   }
 
   /** The whole archive of an image; undefined if this node does not have it. */
-  async exportNamed(image: string): Promise<ArchiveLease | undefined> {
-    const [, found] = await this.findNamed(image);
-    return found && this.export(`whole ${found.id}`, found); // one that was received may lack layers
+  async exportNamed(image: string): Promise<OfferedArchive | undefined> {
+    const { ImageID: originID } = await this.findOriginal(image);
+    const stored = originID && (await this.findStored(originID));
+    if (!originID || !stored) return undefined;
+    const shared = await this.export(originID, stored);
+    if (shared.archive.isComplete) return { ...shared, originID };
+    shared.release(); // one that was received may lack layers
+    return { ...(await this.export(`whole ${originID}`, stored)), originID };
   }
 
   private allow(nodeID: string, imageID: string): void {
@@ -132,19 +151,20 @@ export class ImageSource {
     return arriving;
   }
 
-  private async findStored(imageID: string): Promise<StoredImage | undefined> {
-    const { store, copies } = this.options;
+  private async findStored(imageID: string): Promise<StoredImage | Spare | undefined> {
+    const { store, copies, spares } = this.options;
     const copy = (await copies.all()).find(({ originID }) => originID === imageID);
     const copied = copy && (await store.find(copy.localID));
-    return copied ?? store.find(imageID);
+    return copied ?? (await store.find(imageID)) ?? (await spares.all()).find(({ originID }) => originID === imageID);
   }
 
-  private export(imageID: string, { id }: StoredImage): Promise<ArchiveLease> {
-    const { store, archives } = this.options;
+  private export(imageID: string, stored: StoredImage | Spare): Promise<ArchiveLease> {
+    const { store, archives, spares, diskReserve } = this.options;
     return archives.useOrCreate(imageID, async (directory) => {
+      if ('files' in stored) return ImageArchive.split(spares.read(stored), directory, diskReserve);
       let archive: ImageArchive | undefined;
-      await store.export(id, archives.closed, async (exported) => {
-        archive = await ImageArchive.split(exported, directory, this.options.diskReserve);
+      await store.export(stored.id, archives.closed, async (exported) => {
+        archive = await ImageArchive.split(exported, directory, diskReserve);
       });
       return archive!;
     });
@@ -155,14 +175,15 @@ export class ImageSource {
     const ended = new AbortController();
     call.on('cancelled', () => ended.abort());
     const { archive, release } = await this.open(ImageID, call);
+    const file = archive.largeFiles.get(Name);
     try {
-      const file = archive.largeFiles.get(Name);
       if (file === undefined) throw new ShoalError('not-found', `this node lacks ${Name.slice(0, 200)} of the image`);
       for await (const Data of file.read(Offset, ended.signal)) {
         if (!call.write({ Data })) await once(call, 'drain', { signal: ended.signal });
       }
     } finally {
-      release();
+      // Without the archive that lacks the file, the reader's next attempt gets a whole one: this node may be the only source.
+      release({ isLastUse: file === undefined });
     }
   }
 }

@@ -3,13 +3,13 @@ import { messageOf, ShoalError } from '../../model/errors.js';
 import type { DiskReserve } from '../../model/node/disks.js';
 import type { Runtime } from '../../model/runtime.js';
 import { copyName } from '../../model/service/image-name.js';
-import type { FindImageRequestInit, FindImageResponse } from '../../model/types.js';
+import type { FindImageRequestInit, FindImageResponse, ImageDescription } from '../../model/types.js';
 import type { Dialer } from '../../security/identity.js';
 import { ImageArchive } from './archive.js';
 import type { FlushedImages } from './flushed-images.js';
 import { requireSpace, StorageError } from './free-space.js';
 import type { GrowingFile } from './growing-file.js';
-import type { ArchiveLease, ImageArchives } from './image-archives.js';
+import type { ArchiveLease, ImageArchives, OfferedArchive } from './image-archives.js';
 import type { ImageCopies } from './image-copies.js';
 import { ImagePeer } from './image-peer.js';
 import type { ImageStore } from './image-store.js';
@@ -37,7 +37,8 @@ export interface FetchOptions {
   registryFailed: boolean;
   /** The image is named by a `keyReference`. */
   isPinned?: boolean;
-  needsAllLayers?: boolean;
+  /** For an archive that is not for the engine: the files that need not travel. */
+  leftOut?: (description: ImageDescription) => Set<string>;
   /** The node has a damaged image, to discard once all of its replacement is here. `originID`: the only one that will do, where a name does not tell. */
   replaces?: { originID: string | undefined; discard(): Promise<void> };
   signal: AbortSignal;
@@ -72,7 +73,7 @@ export class ImageTransfer {
     this.started_ms = options.clock.monotonic();
     this.shown_ms = this.started_ms;
     this.signal = AbortSignal.any([request.signal, options.archives.closed]);
-    this.leavesOut = request.replaces === undefined && !request.needsAllLayers;
+    this.leavesOut = request.replaces === undefined && request.leftOut === undefined;
     this.usePeers(found);
     this.receiving = this.receive();
   }
@@ -106,12 +107,12 @@ export class ImageTransfer {
     }
   }
 
-  async downloadArchive(): Promise<ArchiveLease> {
+  async downloadArchive(): Promise<OfferedArchive> {
     let lease: ArchiveLease | undefined;
     try {
       lease = await this.receiving;
       for (const [file, target] of lease.archive.largeFiles) await this.download(file, target);
-      return lease;
+      return { ...lease, originID: this.found.ImageID };
     } catch (error) {
       if (lease) await this.options.archives.discard(this.found.ImageID, lease.archive, error);
       throw error;
@@ -162,7 +163,7 @@ export class ImageTransfer {
     present.catch(() => {}); // thrown below
     const description = await this.fromAnyPeer((peer) => peer.describe(ImageID, this.signal));
     const { diskReserve } = this.options;
-    const leftOut = unneededFiles(description, await present);
+    const leftOut = this.request.leftOut?.(description) ?? unneededFiles(description, await present);
     const archive = ImageArchive.toReceive(description, directory, diskReserve, leftOut);
     await requireSpace(directory, diskReserve, archive.size_bytes);
     return archive;

@@ -8,6 +8,7 @@ import type { ImageIdentity } from './image-store.js';
 //   image-archives.ts  the archives on disk that both use: archive.ts, growing-file.ts
 //   image-copies.ts    remembers which images the cluster brought; expiry/ removes them, and its pulls and builds
 //   pinned-images.ts   finds and keeps the images that services are pinned to; image-names.ts tells when an image got its name
+//   spare-images.ts    keeps images that no registry provides outside the engine, in spare-store.ts, and loads them again
 //   image-reporter.ts  tells the manager of a large cluster which images are here
 //   flushed-images.ts  knows which images a power cut may have damaged; image-repairs.ts verifies and replaces them
 //
@@ -19,7 +20,13 @@ import { ShoalError } from '../../model/errors.js';
 import type { DiskReserve } from '../../model/node/disks.js';
 import type { Runtime } from '../../model/runtime.js';
 import { copyName } from '../../model/service/image-name.js';
-import type { FindImageRequestInit, FindImageResponse, ImageSourceHandlers } from '../../model/types.js';
+import type {
+  FindImageRequestInit,
+  FindImageResponse,
+  ImageSourceHandlers,
+  SaveSpareRequest,
+} from '../../model/types.js';
+import { unaryHandler } from '../../security/grpc-calls.js';
 import type { Dialer, IdentityOf } from '../../security/identity.js';
 import { UnusedImages, type UnusedImagesOptions } from './expiry/unused-images.js';
 import { findCopy } from './find-copy.js';
@@ -35,6 +42,8 @@ import type { ImageStore } from './image-store.js';
 import type { FetchOptions } from './image-transfer.js';
 import { PinnedImages } from './pinned-images.js';
 import { RecordFile } from './record-file.js';
+import { SpareImages } from './spare-images.js';
+import { SpareStore } from './spare-store.js';
 
 export interface LocatedImage {
   id: string;
@@ -68,13 +77,13 @@ export interface ClusterImages {
   readonly verifiedLayers?: RecordFile<string>;
   /** See ImageReceiver. */
   fetch(image: string, options: FetchOptions): Promise<string | undefined>;
-  /** The node's own name of an image that is named by a digest which its engine does not know. */
+  /** The node's own name of an image that is named by a digest which its engine does not know. Loads the node's spare if need be. */
   findCopy(image: string, skipsForeign?: boolean): Promise<string | undefined>;
   /** The image of this name on any available node; undefined if none has it. */
   locate?(reference: string): Promise<LocatedImage | undefined>;
   /** Gives an image of this node a further name. */
   tag?(reference: string, name: string): Promise<void>;
-  /** See PinnedImages. */
+  /** See PinnedImages. Loads the node's spare if need be. */
   keep(reference: string): Promise<string | undefined>;
   /** The platform and the key of the image with this name; undefined if the node does not have it. */
   identify(image: string): Promise<ImageIdentity | undefined>;
@@ -92,6 +101,7 @@ export class NodeImages implements ClusterImages {
   private readonly source: ImageSource;
   private readonly names: ImageNames;
   private readonly pinned: PinnedImages;
+  readonly #spares: SpareImages;
 
   constructor(private readonly options: NodeImagesOptions) {
     const { directory, log, clock } = options;
@@ -111,8 +121,10 @@ export class NodeImages implements ClusterImages {
       receiver: this.receiver,
       closed: this.archives.closed,
     });
+    const spares = new SpareStore(join(directory, 'spares'), { ...options, closed: this.archives.closed });
     this.source = new ImageSource({
       ...options,
+      spares,
       archives: this.archives,
       copies,
       flushed,
@@ -121,12 +133,17 @@ export class NodeImages implements ClusterImages {
       whenRequested: () => this.receiver.whenRequested(),
     });
     this.reporter = new ImageReporter({ ...options, copies, offerOf: (name) => this.source.findOriginal(name) });
-    this.unused = new UnusedImages({ ...options, copies });
+    this.unused = new UnusedImages({ ...options, copies, spares });
+    const { source, receiver, archives } = this;
+    this.#spares = new SpareImages({ ...options, spares, source, receiver, copies, flushed, closed: archives.closed });
   }
 
   /** The service that other nodes and managers call. */
   handlers(): ImageSourceHandlers {
-    return this.source.handlers();
+    return {
+      ...this.source.handlers(),
+      SaveSpare: unaryHandler((request: SaveSpareRequest) => this.#spares.save(request).then(() => ({}))),
+    };
   }
 
   fetch(image: string, options: FetchOptions): Promise<string | undefined> {
@@ -164,11 +181,11 @@ export class NodeImages implements ClusterImages {
 
   async findCopy(image: string, skipsForeign?: boolean): Promise<string | undefined> {
     const [name, found] = (await findCopy(this.options.store, image)) ?? [];
-    return skipsForeign && found?.isForeign ? undefined : name;
+    return (skipsForeign && found?.isForeign ? undefined : name) ?? this.#spares.restore(image);
   }
 
-  keep(reference: string): Promise<string | undefined> {
-    return this.pinned.keep(reference);
+  async keep(reference: string): Promise<string | undefined> {
+    return (await this.pinned.keep(reference)) ?? this.#spares.restore(reference);
   }
 
   identify(image: string): Promise<ImageIdentity | undefined> {
@@ -183,6 +200,6 @@ export class NodeImages implements ClusterImages {
   async close(): Promise<void> {
     this.unused.stop();
     this.reporter.stop();
-    await Promise.all([this.archives.close(), this.names.close(), this.flushed.close()]);
+    await Promise.all([this.archives.close(), this.names.close(), this.flushed.close(), this.unused.spares.whenIdle()]);
   }
 }

@@ -37,6 +37,19 @@ export function unneededFiles(description: ImageDescription, present: readonly (
   return new Set(files.slice(0, count).filter((name) => !needed.has(name)));
 }
 
+/** By the name of a file, the SHA-256 that its content is to have, where the archive tells it. */
+export function digestsOfFiles(description: ImageDescription): Map<string, string> {
+  const { files, digests } = layersOf(description);
+  return new Map(
+    description.Files.flatMap(({ Name, LinkTarget }): [string, string][] => {
+      // The containerd image store exports layers compressed, so their names tell more than their digests.
+      const digest = /(?:^blobs\/sha256\/|^sha256:)([0-9a-f]{64})$/;
+      const found = digest.exec(Name) ?? digest.exec(digests[files.indexOf(Name)] ?? '');
+      return found && LinkTarget === '' ? [[Name, found[1]!]] : [];
+    }),
+  );
+}
+
 function countShared(one: readonly string[], other: readonly string[]): number {
   const end = one.findIndex((digest, at) => digest !== other[at]);
   return end < 0 ? one.length : end;

@@ -8,6 +8,7 @@ import { relieveDisk } from '../../../src/features/disk-usage/relieve-disk.js';
 import { findUnusedImages } from '../../../src/manager/images/needed-images.js';
 import { serviceDefinition } from '../../../src/model/encoding/rpc.js';
 import { buildLabels } from '../../../src/model/feature-level.js';
+import { defaultDiskReserve } from '../../../src/model/node/disks.js';
 import { sha256Hex } from '../../../src/model/sha256.js';
 import type { NodeInit } from '../../../src/model/types.js';
 import { labelNames } from '../../../src/worker/container/labels.js';
@@ -15,6 +16,7 @@ import type { ListedContainer } from '../../../src/worker/engine/container.js';
 import { parseEngineInfo } from '../../../src/worker/engine/docker-responses.js';
 import { UnusedImages } from '../../../src/worker/images/expiry/unused-images.js';
 import { ImageCopies } from '../../../src/worker/images/image-copies.js';
+import { SpareStore } from '../../../src/worker/images/spare-store.js';
 import { ApiFixture } from '../../helpers/api-fixture.js';
 import { cli } from '../../helpers/cli.js';
 import { eventually } from '../../helpers/eventually.js';
@@ -61,7 +63,8 @@ describe('the disk space of a node', () => {
     const [log, directory] = [winston.createLogger({ silent: true }), join(api.folder, 'images')];
     const copies = new ImageCopies(join(directory, 'copies.json'), log);
     const findUnused = async (names: string[]) => findUnusedImages(await api.backend.manager()!.read(), names);
-    unused = new UnusedImages({ store, copies, directory, findUnused, retention_ms, clock, log });
+    const spares = new SpareStore(join(directory, 'spares'), { diskReserve: defaultDiskReserve, log });
+    unused = new UnusedImages({ store, copies, spares, directory, findUnused, retention_ms, clock, log });
   }
 
   beforeEach(async () => {

@@ -7,6 +7,7 @@ import type { BuildCacheRecord } from '../engine-disk.js';
 import type { ImageCopies } from '../image-copies.js';
 import type { ImageStore, ListedImage } from '../image-store.js';
 import { RecordFile } from '../record-file.js';
+import type { SpareStore } from '../spare-store.js';
 import { expiredBuildCache, hasTouched, type StackBuild } from './build-cache.js';
 import { type ImageRecords, takeInventory } from './inventory.js';
 import { recordOfPull } from './pulled-images.js';
@@ -21,6 +22,7 @@ import {
 export interface UnusedImagesOptions extends Pick<Runtime, 'clock' | 'log'> {
   store: ImageStore;
   copies: ImageCopies;
+  spares: SpareStore;
   directory: string;
   /** Asks the managers which of these names nothing in the cluster needs. */
   findUnused: (names: string[]) => Promise<UnusedImagesResponse>;
@@ -54,8 +56,9 @@ const builds_max = 2_000;
 
 const expiryScopeOf = ({ expiry }: ImageSurvey): RemovalScope => (expiry === 'all' ? 'all' : 'builds');
 
-/** Removes the images and the build cache that the cluster put on this node, once managers confirm that nothing needs them. */
+/** Removes the images, their spares and the build cache that the cluster put on this node, once managers confirm that nothing needs them. */
 export class UnusedImages {
+  readonly spares: SpareStore;
   private readonly records: ImageRecords;
   private readonly queue = new SerialQueue();
   /** The references that were unused at the last regular check, and in every survey since. */
@@ -66,6 +69,7 @@ export class UnusedImages {
 
   constructor(private readonly options: UnusedImagesOptions) {
     const { copies, directory, log } = options;
+    this.spares = options.spares;
     this.records = {
       copies,
       pulled: new RecordFile(join(directory, 'pulled.json'), log, ({ id }) => id),
@@ -102,7 +106,10 @@ export class UnusedImages {
 
   /** Removes now what would expire later. Never rejects. */
   expireEarly(): Promise<void> {
-    return this.inBackground(async (survey) => this.remove(await this.planEarly(survey, expiryScopeOf(survey))));
+    return this.inBackground(async (survey) => {
+      await this.spares.remove(survey.unused);
+      return this.remove(await this.planEarly(survey, expiryScopeOf(survey)));
+    });
   }
 
   /** Calls `use` with what is here and unused now, one caller at a time. Throws if no manager with a quorum responds. */
@@ -112,7 +119,8 @@ export class UnusedImages {
       const candidates = planImageRemovals(inventory, 'untagged', () => true).flatMap(({ image }) =>
         allReferences(image),
       );
-      const names = [...new Set([...candidates, ...inventory.builds.map(({ image }) => image)])];
+      const spares = (await this.spares.all()).map(({ reference }) => reference);
+      const names = [...new Set([...candidates, ...spares, ...inventory.builds.map(({ image }) => image)])];
       const { Names, Expiry } = names.length > 0 ? await this.options.findUnused(names) : { Names: [], Expiry: 'all' };
       this.waiting = new Set(Names.filter((name) => this.waiting.has(name)));
       return use({ ...inventory, unused: new Set(Names), expiry: Expiry });
@@ -182,6 +190,7 @@ export class UnusedImages {
   private async removeExpired(survey: ImageSurvey): Promise<Removed> {
     const unused = this.waiting;
     this.waiting = survey.unused;
+    await this.spares.remove(unused);
     return this.remove(await this.plan({ ...survey, unused }, expiryScopeOf(survey)));
   }
 

@@ -3,8 +3,10 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import winston from 'winston';
+import { defaultDiskReserve } from '../../../../src/model/node/disks.js';
 import { UnusedImages } from '../../../../src/worker/images/expiry/unused-images.js';
 import { ImageCopies } from '../../../../src/worker/images/image-copies.js';
+import { SpareStore } from '../../../../src/worker/images/spare-store.js';
 import { eventually } from '../../../helpers/eventually.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
 import { MemoryImageStore } from '../../../helpers/worker/image-node.js';
@@ -42,7 +44,17 @@ describe('unused images', () => {
       asked.push(names.filter((name) => !name.startsWith('sha256:')));
       return { Names: names.filter((name) => name !== needed), Expiry: '' };
     };
-    const unused = new UnusedImages({ store, copies, directory, findUnused, retention_ms: hour_ms, clock, log });
+    const spares = new SpareStore(join(directory, 'spares'), { diskReserve: defaultDiskReserve, log });
+    const unused = new UnusedImages({
+      store,
+      copies,
+      spares,
+      directory,
+      findUnused,
+      retention_ms: hour_ms,
+      clock,
+      log,
+    });
     await clock.advance(hour_ms);
     await eventually(() => asked.length === 1 && clock.waiting === 1, 'the first check ended');
     assert.deepEqual([...store.images.keys()], [copied, needed, rebuilt, pulled, plain, 'own']);
