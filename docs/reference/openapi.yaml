@@ -2583,6 +2583,73 @@ paths:
           $ref: "#/components/responses/Forbidden"
         default:
           $ref: "#/components/responses/Error"
+    delete:
+      operationId: removeVolume
+      tags:
+        - Volumes
+      summary: Move a volume to the trash, on all nodes that have one of that name
+      description: "It waits up to 25 seconds for the nodes that are up. Docker's `DELETE /volumes/{name}` does the same, but only on the local node if that has the
+        volume. Required role: operate."
+      x-required-role: operate
+      parameters:
+        - name: id
+          in: path
+          description: Name or ID of the volume
+          required: true
+          schema:
+            type: string
+        - name: node
+          in: query
+          description: Remove only the volume on this node
+          schema:
+            type: string
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/TrashResult"
+        "401":
+          $ref: "#/components/responses/Unauthorized"
+        "403":
+          $ref: "#/components/responses/Forbidden"
+        "409":
+          description: The volume is in use, or the trash cannot keep it
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Error"
+        default:
+          $ref: "#/components/responses/Error"
+  /shoal/stacks/{name}/volumes:
+    delete:
+      operationId: removeStackVolumes
+      tags:
+        - Volumes
+      summary: Move a stack's volumes and project directories to the trash
+      description: "It waits up to 25 seconds for the nodes that are up. `Warnings` names those that stay, such as volumes in use. Required role: operate."
+      x-required-role: operate
+      parameters:
+        - name: name
+          in: path
+          description: Name of the stack
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/TrashResult"
+        "401":
+          $ref: "#/components/responses/Unauthorized"
+        "403":
+          $ref: "#/components/responses/Forbidden"
+        default:
+          $ref: "#/components/responses/Error"
   /shoal/volumes/{id}/move:
     post:
       operationId: moveVolume

@@ -46,6 +46,14 @@ export async function addStandby(manager: Host): Promise<void> {
 export const protectionOn = (host: Host, ...filters: string[]) =>
   onEngine(host, 'ps', '--quiet', `--filter=label=${protectionLabel}`, ...filters);
 
+/** Deletes a protected volume behind Shoal's back, with the containers that mount it. */
+export async function destroyVolume(host: Host, name: string): Promise<void> {
+  await eventually(async () => {
+    await docker(host, 'engine', 'rm', '--force', ...(await onEngine(host, 'ps', '-aq', `--filter=volume=${name}`)));
+    return (await docker(host, 'engine', 'volume', 'rm', name)).stderr || undefined;
+  });
+}
+
 export async function problemsOf(manager: Host, code: string): Promise<Problem[]> {
   const { body } = await api<{ Problems: Problem[] }>(manager, 'GET', '/shoal/status');
   return body.Problems.filter(({ Code }) => Code === code);

@@ -16,6 +16,7 @@ import type {
   Task,
   TaskState,
   TaskStatusInit,
+  VolumeCopy,
   VolumeDescription,
   VolumeWork,
   VolumeWorkStatusInit,
@@ -116,10 +117,12 @@ export class RecoveringCluster extends ApiFixture {
       nodes.commit(nodeRemoval(nodes.store, node, new Date(nodes.now).toISOString()));
     Object.assign(backend.manager()!, { removeNode }).watch((commit) => {
       this.events.push(...eventsOfCommit(commit, 0));
-      const isListing = commit.changes.some(
-        ({ before, after }) => !before && (after as VolumeWork).Action === 'snapshots',
+      // The API responds only once nodes have listed snapshots, or set a removed volume aside.
+      const isAwaited = commit.changes.some(
+        ({ before, after }) =>
+          !before && ((after as VolumeWork).Action === 'snapshots' || (after as VolumeCopy).Retired),
       );
-      if (isListing) setImmediate(() => nodes.settleNow());
+      if (isAwaited) setImmediate(() => nodes.settleNow());
     });
     await this.call('POST', '/secrets/create', { Name: 'key', Data: 'a2V5' });
     return this;

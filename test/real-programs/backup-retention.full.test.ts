@@ -37,7 +37,7 @@ describe('retention with last=1 and no recent period, with the real restic,', fu
 
   it('spares the snapshot of a volume that was created anew, and resumes after its restore', async () => {
     await run('service rm db');
-    await eventually(async () => (await docker(lab().hosts[0]!, 'engine', 'volume', 'rm', 'data')).stderr || undefined);
+    await run('volume rm data');
     await eventually(async () => (/^data$/m.test(await run('volume ls -q')) ? 'it is still listed' : undefined));
     await createService('db', 'data');
     assert.match((await attempt(backUp)).stderr, new RegExp(`recreated, without the data of snapshot ${good}`));

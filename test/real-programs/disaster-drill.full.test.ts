@@ -246,8 +246,10 @@ describe('a cluster with one backup setting', function () {
     assert.match(stderr, /shop_db waits for shop_data/, stdout + stderr);
     assert.match(stderr, /the directory \/srv\/notes has data/);
     await sh(node(4), 'mv /srv/notes /srv/notes.old');
-    for (const line of stderr.match(/docker volume rm \w.*/g)!)
-      await sh(node(4), `DOCKER_HOST=unix://${node(4).engineSocket} ${line}`);
+    for (const line of stderr.match(/(?<=shoal )volume rm --node .*/g)!) {
+      // The restored manager knows the volume only after its node's first report.
+      await eventually(async () => ((await shoal(node(4), ...splitWords(line))).code === 0 ? undefined : line));
+    }
     await shoal(node(4), 'swarm', 'restore', '--resume');
     await allRespond(node(4));
     assert.deepEqual(await countRows(node(4)), rows);

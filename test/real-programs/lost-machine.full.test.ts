@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path';
 import { splitWords } from '../../src/model/shell-words.js';
 import { TestBrowser } from '../helpers/dashboard/browser.js';
 import { SocketProxy } from '../helpers/dashboard/socket-proxy.js';
+import { destroyVolume } from '../helpers/data-lab.js';
 import { eventually } from '../helpers/eventually.js';
 import { dockerOutput, formCluster, shoal, shoalOutput, useTestLab } from '../helpers/lab.js';
 import { loadImage } from '../helpers/real-programs/images.js';
@@ -103,7 +104,7 @@ describe('a service with backups by restic', function () {
 
   it('waits after its volume is removed, and is restored in place', async () => {
     await run('service scale db=0');
-    await eventually(() => dockerOutput(manager(), 'volume', 'rm', 'data').then(() => undefined, String));
+    await destroyVolume(manager(), 'data');
     await run('service scale -d db=1');
     await followAdvice(`${manager().name} no longer has data`);
     assert.equal(await inTask('cat /data/file'), 'kept');

@@ -76,7 +76,7 @@ describe("a project's directories and images, with real engines and restic", fun
     await shows('volume ls --no-size', /\/srv\/shoal\/shop\/project\/data .*shop_app, shop_job/);
     assert.match(
       await run('volume move ./data node1'),
-      new RegExp(`Moved ${own} to node1.*old copy stays on node2 until`, 's'),
+      new RegExp(`Moved ${own} to node1.*old copy is in the trash on node2 until`, 's'),
     );
     await inTask('shop_job', 1, 'echo 3 >>/data/rows');
     await eventually(async () => (await onHost(2, `ls ${own}`)) || undefined);
@@ -109,7 +109,7 @@ describe("a project's directories and images, with real engines and restic", fun
     assert.match(await run(`volume backups ${repository} ./db`), /\/home\/me\/blog\/db +files/);
   });
 
-  it("moves an owner's directory away and back, and keeps what it had until that is discarded", async () => {
+  it("moves an owner's directory away and back, and keeps what it had in the trash", async () => {
     await run('node drain node2');
     await inTask('blog_db', 1, 'echo 2 >>/data/rows');
     await shows('volume ls --no-size', /db \(copy\) +node2 .*until/);
@@ -118,7 +118,8 @@ describe("a project's directories and images, with real engines and restic", fun
     const { code, stderr } = await shoal(node(1), 'volume', 'move', './db', 'node2');
     assert.equal(code, 0, stderr);
     assert.equal(await inTask('blog_db', 2, 'cat /data/rows; ls /data/old'), '1\n2\nrestic\nrows');
-    await run(/volume discard \S+/.exec(stderr)![0]);
+    assert.match(stderr, /are replaced, and go to the trash/);
+    await run('trash empty');
     await run('stack rm blog');
   });
 

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import type { Host } from '../../src/lab/hosts/host.js';
 import type { VolumeCopyDetails, VolumeMove } from '../../src/model/types.js';
+import { destroyVolume } from '../helpers/data-lab.js';
 import { eventually } from '../helpers/eventually.js';
 import { api, docker, formCluster, shoal, shoalOutput, useTestLab } from '../helpers/lab.js';
 import { useBackupServers } from '../helpers/real-programs/backup-servers.js';
@@ -178,10 +179,7 @@ describe('anonymous volumes and host directories, with real engines and restic',
     assert.equal(await inTask('kept', 2, 'cat /db/tables/rows'), '1');
     assert.match(await run('volume backup kept'), /Backed up/);
     await stop();
-    await eventually(async () => {
-      await docker(node(2), 'engine', 'rm', '-f', await engine('ps', '-aql', '-f', `volume=${engineName}`));
-      return (await docker(node(2), 'engine', 'volume', 'rm', engineName)).stderr || undefined;
-    });
+    await destroyVolume(node(2), engineName);
     await run('service scale -d kept=1');
     await listed(/kept.1.anon.db.tables node2 Missing/);
     const { stdout } = await shoal(node(1), 'status');

@@ -12,7 +12,7 @@ import { simulateOutages } from './cluster/outages/scenario.js';
 import { simulateAnonymousVolume } from './cluster/owner/anonymous-volume.js';
 import { simulateComposeTakeover } from './cluster/owner/compose-takeover.js';
 import { newVolumeStories } from './cluster/owner/new-volume-stories.js';
-import { simulateOwner } from './cluster/owner/scenario.js';
+import { simulateOwner, simulateRemovingOwner } from './cluster/owner/scenario.js';
 import { simulateProxies } from './cluster/proxies/scenario.js';
 import { probeStories } from './cluster/readiness/probe-stories.js';
 import { readinessStories } from './cluster/readiness/stories.js';
@@ -62,6 +62,7 @@ export const scenarios = {
   'volume-backups': inWorld(simulateVolumeBackups),
   owner: inWorld(simulateOwner),
   'owner-anonymous': simulateAnonymousVolume,
+  'owner-trash': inWorld(simulateRemovingOwner),
   'owner-takeover': inWorld(simulateComposeTakeover),
   'new-volume': (seed) => inWorld(simulateStories(newVolumeStories))(seed, {}),
   idle: inWorld(simulateIdle),

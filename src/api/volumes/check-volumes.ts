@@ -4,7 +4,7 @@ import { concealMountOptions } from '../../model/access/conceal.js';
 import { maskedVolumeLabel } from '../../model/access/masked-settings.js';
 import { complete } from '../../model/encoding/codec.js';
 import { ShoalError } from '../../model/errors.js';
-import { abbreviatedList, abbreviatedNodeList } from '../../model/node/node-names.js';
+import { abbreviatedNodeList } from '../../model/node/node-names.js';
 import { takeoverLabel } from '../../model/service/import-hold.js';
 import { volumePlacementOf } from '../../model/service/local-volumes.js';
 import { isGlobal } from '../../model/service/service-mode.js';
@@ -54,7 +54,7 @@ export function checkVolumes(caller: Caller, visible: View, service: ServiceInit
     report(check.otherOptions(earlier), true);
     const remarks = isExternalVolume(names.mount, spec.Labels)
       ? [check.absentExternal()]
-      : [earlier.length === 0 ? check.unclearData() : check.removedData(), check.unreported(current)];
+      : [earlier.length === 0 ? check.unclearData() : undefined, check.unreported(current)];
     for (const remark of remarks) if (remark !== undefined) warnings.add(remark);
   }
   return [...warnings];
@@ -112,7 +112,7 @@ class MountCheck {
     }
     const gravestFirst = [...groups.values()].sort((a, b) => Number(b.isGrave) - Number(a.isGrave));
     return gravestFirst.slice(0, findings_max).map(({ name, settings, volumes, isGrave }) => ({
-      text: `the volume ${name} on ${this.#placesOf(volumes)} ${settings}. An existing volume keeps its options: give the volume another name, or first remove the services that use it and then, on each such node, the volume (docker volume rm ${name})`,
+      text: `the volume ${name} on ${this.#placesOf(volumes)} ${settings}. An existing volume keeps its options: give the volume another name, or first remove the services that use it and then the volume (shoal volume rm ${name})`,
       isGrave,
     }));
   }
@@ -190,20 +190,6 @@ class MountCheck {
     if (twins.length === 0)
       return `the volume ${this.#name} that ${this.#service} had was removed or given up: it gets the one on ${this.#placesOf(allowed)}. Remove that one too if it is out of date`;
     return `${this.#placesOf(twins)} each have an unused volume ${this.#name}, and a task of ${this.#service} may get any of them: choose with a constraint, or remove those that are out of date`;
-  }
-
-  /** Of a mount that the service has had: a prune takes the volume of a service that is scaled to 0. */
-  removedData(): string | undefined {
-    const replicas = this.names.spec.Mode?.Replicated?.Replicas ?? 0;
-    const freed = [...this.view.list('VolumeLocation')].filter(
-      (one) =>
-        one.NodeID === '' && one.ServiceName === this.#service && one.Volume === this.#name && one.Slot <= replicas,
-    );
-    if (freed.length === 0 || !this.#followsVolumes) return undefined;
-    const data = this.currentData();
-    const tasks = freed.filter(({ ID }) => data.get(ID)?.nodeID === '').map(({ Slot }) => `${this.#service}.${Slot}`);
-    if (tasks.length === 0) return undefined;
-    return `the volume ${this.#name} of ${abbreviatedList(tasks.sort())} was removed or given up: new tasks get an empty one, or another that a node has`;
   }
 
   /** The nodes on which the service's replicas have data in volumes that they keep. */

@@ -247,6 +247,9 @@ export const commandExamples: Readonly<Record<string, Readonly<Record<string, st
     'Restore into a new volume, keeping the current data': 'shoal volume restore --as db-restored db-data',
     'Restore one file': 'shoal volume restore --path /2026/cat.jpg photos',
   },
+  'shoal volume rm': {
+    'Move a volume to the trash; "shoal trash restore db-data" brings it back': 'shoal volume rm db-data',
+  },
   'shoal volume rotate-password': {
     'Change the password in the secret backup-password':
       'shoal volume rotate-password backup-password new-password.txt',

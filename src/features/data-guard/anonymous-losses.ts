@@ -9,6 +9,7 @@ import { isJob } from '../../model/service/service-mode.js';
 import { quoteShellWord } from '../../model/shell-words.js';
 import { isDesiredUp } from '../../model/task/task-states.js';
 import { joinedNames } from '../../model/text.js';
+import { trash_days } from '../../model/trash.js';
 import type { Service, Task, VolumeContents, VolumeLocation } from '../../model/types.js';
 import { anonymousVolumeName, parseAnonymousName, slotTemplate } from '../../model/volume/aliases.js';
 import { volumeNamesOf } from '../../model/volume/copies.js';
@@ -23,7 +24,7 @@ import {
 import { nameOfVolume } from '../../model/volume/storage.js';
 import type { View } from '../../store/view.js';
 import { backupLabels, optedOut } from '../volume-data/backups/labels.js';
-import { isDeletedWithService, retired_days } from '../volume-data/mounts/retire-volumes.js';
+import { isDeletedWithService } from '../volume-data/mounts/retire-volumes.js';
 import { hasBackupsOrCopies, isTrackable, volumeAt } from '../volume-data/mounts/track-mounts.js';
 import { contentsOfVolume, type WritableMount, writableMountsOf } from '../volume-data/mounts/writable-mounts.js';
 import type { DataChange, DataLoss } from './data-change.js';
@@ -110,7 +111,7 @@ export function anonymousOfRemoved({ before, after }: DataChange, service: Servi
       return [];
     const [name, node] = [nameOfVolume(volume), nodeNameByID(before, location.NodeID)];
     if (hasOtherMountAt(service.Spec!.TaskTemplate, target)) {
-      const message = `the former anonymous volume at ${target} of ${Name} is deleted from ${node} in ${retired_days} days. This does not affect the mount that replaced it`;
+      const message = `the former anonymous volume at ${target} of ${Name} is deleted from ${node} in ${trash_days} days. This does not affect the mount that replaced it`;
       return { services: [Name], message };
     }
     // The new copy has no ID yet, so only its node can tell it from older ones.
@@ -122,7 +123,7 @@ export function anonymousOfRemoved({ before, after }: DataChange, service: Servi
       : `. To delete it now: shoal volume discard ${older.length > 0 ? `--node ${node} ` : ''}${name}`;
     return {
       services: [Name],
-      message: `the data in ${target} of ${Name} stays on ${node} for ${retired_days} days, for a new service of that name, and is then deleted${advice}`,
+      message: `the data in ${target} of ${Name} stays on ${node} for ${trash_days} days, for a new service of that name, and is then deleted${advice}`,
       remedy:
         renamed && `deploy ${Name} with a named volume at ${target} before you rename it to ${renamed.Spec!.Name}`,
     };

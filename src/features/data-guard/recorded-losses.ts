@@ -1,6 +1,7 @@
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
 import { managedDirectoriesOf } from '../../manager/volumes/host-directories.js';
 import { hasOtherMountAt } from '../../manager/volumes/implicit-mounts.js';
+import { trash_ms } from '../../model/trash.js';
 import type { OperationInit, RecordedLoss, Service } from '../../model/types.js';
 import { parseAnonymousName } from '../../model/volume/aliases.js';
 import { suitsImage } from '../../model/volume/kept-volumes.js';
@@ -8,7 +9,6 @@ import { mountAt, mountsIn } from '../../model/volume/spec-mounts.js';
 import type { View } from '../../store/view.js';
 import { clusterBackupLabels } from '../volume-data/backups/cluster-labels.js';
 import { backupLabelsOf, isCoveredImplicitly } from '../volume-data/backups/settings.js';
-import { retired_days } from '../volume-data/mounts/retire-volumes.js';
 import { volumeAt } from '../volume-data/mounts/track-mounts.js';
 import { type DataLoss, viewAfter } from './data-change.js';
 import { sourceOfMount } from './mount-losses.js';
@@ -35,7 +35,7 @@ export function openLosses(view: View, service: Service, now_ms: number): Record
     });
   };
   return (service.DataLosses?.Losses ?? []).filter(
-    (loss) => now_ms - Date.parse(loss.At) < retired_days * 86_400_000 && !isUndone(loss),
+    (loss) => now_ms - Date.parse(loss.At) < trash_ms && !isUndone(loss),
   );
 }
 

@@ -13,6 +13,9 @@ export const volumeDataCommands: FeatureCommands = {
     entry('promote', 'Fail over to a standby copy of a volume, or roll back to an old copy', () =>
       import('./cli/promote-command.js').then((m) => m.volumePromote),
     ),
+    entry(['rm', 'remove'], 'Move one or more volumes to the trash, on whichever nodes they are', () =>
+      import('./cli/rm-command.js').then((m) => m.volumeRm),
+    ),
   ],
 };
 

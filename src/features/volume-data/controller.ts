@@ -6,11 +6,12 @@ import type { OperationInit, Task, VolumeChange } from '../../model/types.js';
 import { volumeNamesOf } from '../../model/volume/copies.js';
 import type { Change, View } from '../../store/view.js';
 import { advanceChange } from './changes/advance.js';
-import { keep_ms } from './changes/endings.js';
 import { tendCopy } from './changes/old-copies.js';
 
 /** For the limits of a phase. */
 const look_ms = 5_000;
+/** For changes that have ended. */
+const keep_ms = 24 * 3_600_000;
 
 /** A dry run has no nodes that would do the work. */
 export const createVolumeDataController: FeatureController = ({ monotonic_ms }) => monotonic_ms && controller;
@@ -22,7 +23,9 @@ function concerns({ kind, before, after }: Change, view: View): boolean {
   if (kind === 'VolumeChange' || kind === 'VolumeCopy' || kind === 'VolumeWork') return true;
   if (view.count('VolumeChange') + view.count('VolumeCopy') === 0) return false;
   if (kind !== 'Task') return ['Lease', 'Node', 'Service', 'Volume', 'VolumeLocation'].includes(kind);
-  const { NodeID, ServiceName } = (after ?? before) as Task;
+  const { NodeID, ServiceName, DesiredState } = (after ?? before) as Task;
+  const isRemoved = after === undefined || DesiredState === 'remove';
+  if (isRemoved && [...view.list('VolumeCopy')].some((copy) => copy.IsInPlace && copy.NodeID === NodeID)) return true;
   return changesUnderWay(view).some(
     (change) => change.FromNodeID === NodeID || change.Uses.some((use) => use.ServiceName === ServiceName),
   );

@@ -66,7 +66,7 @@ export class VolumeWorker implements NodeFeature {
     return fillNamedVolumes(this.node, this.machine, task, signal, onWait);
   }
 
-  /** Scripts remove a volume as soon as the tasks or containers of its service are gone, so it must be released by then. */
+  /** The engine removes anonymous volumes with their container, so those that are kept must be protected by then. */
   beforeRemoval(): Promise<void> | undefined {
     return this.protection?.whenIdle();
   }

@@ -3,8 +3,25 @@ import { drainWithVolumes } from './api/drain-node.js';
 import { cancelMove, inspectMove, listMoves, startMove } from './api/moves.js';
 import { withPathsInErrors } from './api/path-errors.js';
 import { startPromotion } from './api/promotions.js';
+import { removeEngineVolume, removeNamedVolume, removeVolumesOfStack } from './trash/removal-routes.js';
 
 export const volumeDataRoutes = withPathsInErrors([
+  { method: 'DELETE', pattern: '/shoal/volumes/{id}', access: 'operators', handle: removeNamedVolume, freesDisk: true },
+  {
+    method: 'DELETE',
+    pattern: '/shoal/stacks/{name}/volumes',
+    access: 'operators',
+    handle: removeVolumesOfStack,
+    freesDisk: true,
+  },
+  {
+    method: 'DELETE',
+    pattern: '/volumes/{name}',
+    access: 'operators',
+    handle: removeEngineVolume,
+    freesDisk: true,
+    isProxied: true,
+  },
   { method: 'POST', pattern: '/shoal/volumes/{id}/move', access: 'operators', handle: startMove, supportsDryRun: true },
   {
     method: 'POST',

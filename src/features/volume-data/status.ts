@@ -173,7 +173,7 @@ function outdatedProblem(view: View, copy: VolumeCopy, now_ms: number): Problem 
   return newProblem('volume-copy-outdated', copy.ID, {
     Severity: 'warning',
     Message: `${Facts.node} has an outdated copy of ${joinedNames(names, 'and')}`,
-    Details: `${origin} ${files}`,
+    Details: `${origin} ${files}${copy.ExpiresAt && !copy.IsInPlace ? ` It expires at ${shortTime(copy.ExpiresAt)}.` : ''}`,
     ...outdatedAdvice(view, copy, now_ms),
     Facts,
   });

@@ -30,7 +30,7 @@ export function forgetMoves(view: View): OperationInit[] {
 }
 
 /**
- * What a promotion or restore has left on a node may have writes that nothing else has, and only a copy is protected from pruning. It becomes one when
+ * What a promotion or restore has left on a node may have writes that nothing else has. It becomes a copy when
  * its node reports it, unless that has a later generation. Nodes report no aliases, so those may have been set aside already.
  */
 function supersedeOutdatedVolumes(view: View): OperationInit[] {

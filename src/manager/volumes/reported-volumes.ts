@@ -52,7 +52,7 @@ function recordVolumes(view: View, NodeID: string, report: VolumeReport, newID: 
     const known = view.volumeOn(NodeID, Description.Name);
     if (Description.Alias || (known?.Description?.Alias && !known.IsMissing)) continue; // aliases are the leader's
     const task = view.get('Task', Description.Anonymous?.TaskID ?? '');
-    const user = task?.NodeID === NodeID ? userOf(task) : users.get(Description.Name);
+    const user = task?.NodeID === NodeID ? userOf(view, task) : users.get(Description.Name);
     const Owner = ownerOf(Description, known?.Owner, user?.owner);
     // Managers that are restored to a time before `--start-empty` must not go back to what was given up.
     const isNewData = user?.hasGivenUp && (known === undefined || (known.IsGivenUp && user.isRunning));
@@ -114,11 +114,13 @@ interface User {
   hasGivenUp?: boolean;
 }
 
-function userOf(task: Task): User {
+function userOf(view: View, task: Task): User {
   return {
     owner: { Stack: task.ServiceLabels[stackLabel] ?? '', ServiceName: task.ServiceName, Slot: task.Slot },
     hasRun: hasRun(task),
-    isRunning: task.Status?.State === 'running' && isDesiredUp(task),
+    // The task of a removed service may not have been told to stop yet.
+    isRunning:
+      task.Status?.State === 'running' && isDesiredUp(task) && view.get('Service', task.ServiceID) !== undefined,
   };
 }
 
@@ -133,7 +135,7 @@ function usersOn(view: View, nodeID: string): ReadonlyMap<string, User> {
   }
   for (const task of [...view.tasksOfNode(nodeID)].sort((a, b) => a.CreatedIndex - b.CreatedIndex)) {
     for (const { mount, source } of namedVolumesOf(view, task)) {
-      const user = userOf(task);
+      const user = userOf(view, task);
       const first = users.get(mount.Source) ?? user;
       users.set(mount.Source, {
         ...first,

@@ -20,6 +20,13 @@ export function volumeNamesOf({ Volumes }: Pick<VolumeCopy, 'Volumes'>): string[
   return Volumes.map(({ Name }) => Name);
 }
 
+/** Whether it has data that was removed, replaced or left behind. Such copies are the trash's volumes. */
+export const isOldCopy = ({ Purpose }: Pick<VolumeCopy, 'Purpose'>): boolean =>
+  Purpose === 'moved' || Purpose === 'replaced' || Purpose === 'outdated';
+
+/** Whether it is a volume as it was when it was removed, and not an earlier copy of one. */
+export const isRemovedVolume = ({ Retired, HeirNodeID }: VolumeCopy): boolean => Boolean(Retired) && HeirNodeID === '';
+
 /** Of the containers that have `copierLabel`. */
 export const copierNamePrefix = 'shoal-copier-';
 

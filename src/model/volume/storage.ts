@@ -21,6 +21,10 @@ export function storageOf({ Driver, Options }: VolumeDriver): Storage {
   return /^(?:nfs|cifs|smb|ceph|gluster)/.test(type) ? 'shared' : 'folder';
 }
 
+/** Whether its data is in the engine's own directory. */
+export const isPlainVolume = ({ Driver, Options }: VolumeDriver): boolean =>
+  Driver === 'local' && Object.keys(Options).length === 0;
+
 export function isBind(mountOptions: string): boolean {
   return mountOptions.split(',').some((option) => option === 'bind' || option === 'rbind');
 }

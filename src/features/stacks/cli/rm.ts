@@ -5,6 +5,7 @@ import { booleanFlag } from '../../../cli/base/command-line/flag.js';
 import type { CommandContext } from '../../../cli/base/context.js';
 import { CliError, DaemonError } from '../../../cli/base/errors.js';
 import { printWarnings } from '../../../cli/base/output/warnings.js';
+import { removeVolumes } from '../../../cli/volume/remove-volumes.js';
 import { checkStackName, stackFilter } from '../../../compose/names.js';
 import type { Config, Secret, Service, Task } from '../../../model/api-types.js';
 import { hasReason } from '../../../model/reasons/reasons.js';
@@ -12,16 +13,19 @@ import { lossScopeHeader } from '../../../model/volume/data-loss.js';
 import { getStackConfigs, getStackNetworks, getStackSecrets, getStackServices } from './apply/stack-objects.js';
 
 const detachFlag = booleanFlag('detach', 'Do not wait for stack removal', { short: 'd', defaultText: 'true' });
+const volumesFlag = booleanFlag('volumes', "Also move the stack's volumes and project directories to the trash", {
+  short: 'v',
+});
 const poll_ms = 200;
 
 export const stackRm: CommandSpec = {
   usage: '[OPTIONS] STACK [STACK...]',
-  flags: [detachFlag],
+  flags: [detachFlag, volumesFlag],
   async run(context, values, stacks) {
     for (const stack of stacks) checkStackName(stack);
     const failed: string[] = [];
     for (const stack of stacks) {
-      if (!(await removeStack(context, stack))) failed.push(stack);
+      if (!(await removeStack(context, stack, values.get(volumesFlag)))) failed.push(stack);
       else if (values.get(detachFlag) === false) await waitUntilRemoved(context, stack);
     }
     if (failed.length > 0) {
@@ -31,17 +35,13 @@ export const stackRm: CommandSpec = {
 };
 
 /** Returns false and prints the errors when something could not be removed. Throws if the daemon refuses to lose data. */
-async function removeStack(context: CommandContext, stack: string): Promise<boolean> {
+async function removeStack(context: CommandContext, stack: string, withVolumes = false): Promise<boolean> {
   const [services, secrets, configs, networks] = await Promise.all([
     getStackServices(context, stack),
     getStackSecrets(context, stack),
     getStackConfigs(context, stack),
     getStackNetworks(context, stack),
   ]);
-  if (services.length + secrets.length + configs.length + networks.length === 0) {
-    context.err.write(`Nothing found in stack: ${stack}\n`);
-    return true;
-  }
   const named = ({ ID = '', Spec }: Service | Secret | Config) => [ID, Spec?.Name ?? ''] as const;
   const namedNetworks = networks.map(({ Id, Name }) => [Id, Name] as const);
   const done = [
@@ -50,6 +50,9 @@ async function removeStack(context: CommandContext, stack: string): Promise<bool
     await removeAll(context, 'config', configs.map(named)),
     await removeAll(context, 'network', namedNetworks),
   ];
+  const hadVolumes = withVolumes && (await removeVolumes(context, objectPath('shoal/stacks', stack, 'volumes')));
+  if (services.length + secrets.length + configs.length + networks.length === 0 && !hadVolumes)
+    context.err.write(`Nothing found in stack: ${stack}\n`);
   return done.every(Boolean);
 }
 

@@ -36,16 +36,16 @@ export async function discardCopy(api: Api, context: RequestContext): Promise<vo
     if (copy === undefined) throw new ShoalError('not-found', `copy ${id} not found`);
     if (!copy.IsDiscarded) {
       const all = wholeView(view);
-      const refusal = useOf(all, copy) ?? (isForced ? undefined : lossOf(all, copy));
+      const refusal = useOfCopy(all, copy) ?? (isForced ? undefined : lossOf(all, copy));
       if (refusal !== undefined) throw new ShoalError('failed-precondition', refusal);
       await propose(api, manager, [updateIfUnchanged('VolumeCopy', { ...copy, IsDiscarded: true })]);
     }
-    sendWarnings(context, warningsOf(view, copy));
+    sendWarnings(context, warningsOfDiscard(view, copy));
   });
 }
 
 /** Why the copy is needed now. */
-function useOf(view: View, copy: VolumeCopy): string | undefined {
+export function useOfCopy(view: View, copy: VolumeCopy): string | undefined {
   const change = changesUnderWay(view).find((one) => one.CopyID === copy.ID);
   if (change !== undefined) {
     const { noun } = wordsOf(change);
@@ -55,15 +55,19 @@ function useOf(view: View, copy: VolumeCopy): string | undefined {
   return copy.Purpose === 'staged' ? 'a backup reads this copy, and removes it when it ends' : undefined;
 }
 
-function lossOf(view: View, copy: VolumeCopy): string | undefined {
+/** Whether the copy may be all that is left of data that nobody has removed. */
+export function isOfLostVolume(view: View, copy: VolumeCopy): boolean {
   // Another replica may have a volume of the same name, which is no substitute.
-  const isOfLostVolume =
+  const isLost =
     copy.Purpose === 'standby'
       ? hasLostSource(view, copy)
       : mayBeTheLast(view, copy) ||
         volumeNamesOf(copy).some((name) => view.volumeOn(copy.SourceNodeID, name)?.IsMissing);
-  const hasData = isPromotable(copy) || copy.IsInPlace;
-  if (!hasData || !isOfLostVolume) return undefined;
+  return isLost && (isPromotable(copy) || copy.IsInPlace);
+}
+
+function lossOf(view: View, copy: VolumeCopy): string | undefined {
+  if (!isOfLostVolume(view, copy)) return undefined;
   const names = volumeNamesOf(copy);
   return `this copy may be all that is left of ${joinedNames(names, 'and')}, as no node that is up has the current data. To continue from it: "shoal volume promote --copy ${copy.ID} ${names[0]}"; to remove it anyway, add --force`;
 }
@@ -73,7 +77,7 @@ function isAskedFor(view: View, copy: VolumeCopy): boolean {
   return !hasLostSource(view, copy) && standbySettings(view, uses).copies > 0;
 }
 
-function warningsOf(view: View, copy: VolumeCopy): string[] {
+export function warningsOfDiscard(view: View, copy: VolumeCopy): string[] {
   const node = nodeNameByID(view, copy.NodeID);
   const isUp = isOnReadyNode(view, copy);
   const isFed = isStandby(copy);

@@ -108,7 +108,7 @@ const emptyVolumeWarnings = (view: View, { Kind, EmptyVolumes }: VolumeChange) =
 const returnWarnings = (view: View, change: VolumeChange) =>
   returningDirectories(view, change).map(
     ({ Alias }) =>
-      `the contents of ${Alias!.Directory} on ${nodeNameByID(view, change.ToNodeID)} are replaced, and kept as a copy until you run: shoal volume discard ${formerCopyID(change)}`,
+      `the contents of ${Alias!.Directory} on ${nodeNameByID(view, change.ToNodeID)} are replaced, and go to the trash`,
   );
 
 /** Only a lease ends a task on a node that the managers do not reach. */

@@ -9,6 +9,7 @@ import type { Mount, Volume, VolumeChange, VolumeCopy } from '../../../model/typ
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import { hostPathOf, isPathWithin } from '../../../model/volume/directories.js';
 import { hostMountsOf } from '../../../model/volume/host-mounts.js';
+import { ownPlaceOf } from '../../../model/volume/project-mounts.js';
 import { nameOfVolume } from '../../../model/volume/storage.js';
 import { type View, wholeView } from '../../../store/view.js';
 import { groupOfVolume, tasksOfGroup } from '../changes/group.js';
@@ -59,9 +60,11 @@ export function planReplacementWithinStacks(
 
 /** Throws `forbidden` if a promotion or a restore would stop a service of others, or replace a volume or a host directory of theirs. `view`: as the caller sees it. */
 export function authorizeReplacement(caller: Caller, view: View, change: VolumeChange): void {
-  for (const { Alias } of change.Volumes)
-    if (Alias?.Directory)
-      authorizeDirectory(caller, view, Alias.Directory, 'replacing the contents of a host directory');
+  for (const { Alias } of change.Volumes) {
+    // A stack's own directory comes back from the trash before the services that mount it.
+    const isOwnCopy = change.Kind === 'promotion' && ownPlaceOf(change.Stack, Alias?.Directory ?? '') === 'checkout';
+    if (Alias?.Directory) authorizeDirectory(caller, view, Alias.Directory, !isOwnCopy);
+  }
   if (caller.stack === '') return;
   const [all, names, nodeIDs] = [wholeView(view), volumeNamesOf(change), [change.FromNodeID, change.ToNodeID]];
   const mounting = nodeIDs.flatMap((id) => (id === '' ? [] : tasksOfGroup(all, id, { names, uses: [] })));
@@ -98,8 +101,9 @@ const isHidden = (view: View, nodeID: string, name: string) =>
   wholeView(view).volumeOn(nodeID, name) !== undefined && view.volumeOn(nodeID, name) === undefined;
 
 /** Throws `forbidden` unless the caller's tasks can write all of the host directory anyway, and no other stack has a part of it. `view`: the caller's. */
-function authorizeDirectory(caller: Caller, view: View, directory: string, action: string): void {
+function authorizeDirectory(caller: Caller, view: View, directory: string, needsWriter: boolean): void {
   if (caller.role === 'admin') return;
+  const action = 'replacing the contents of a host directory';
   const all = wholeView(view);
   const writesAll = (mount: Mount) => {
     const [volume] = all.volumesNamed(mount.Source);
@@ -107,7 +111,8 @@ function authorizeDirectory(caller: Caller, view: View, directory: string, actio
   };
   const specs = [...view.list('Service')].flatMap(({ Spec }) => Spec?.TaskTemplate ?? []);
   const writers = specs.filter(({ ContainerSpec }) => ContainerSpec?.Mounts.some(writesAll));
-  if (writers.length === 0) requireRole(caller, 'admin', `${action} that none of your services mounts writable`);
+  if (needsWriter && writers.length === 0)
+    requireRole(caller, 'admin', `${action} that none of your services mounts writable`);
   for (const { ID, Spec } of all.list('Service'))
     if (!view.get('Service', ID) && hostMountsOf(Spec?.TaskTemplate).some(({ path }) => isPathWithin(path, directory)))
       requireRole(caller, 'admin', `${action} that a service outside your stacks uses`);

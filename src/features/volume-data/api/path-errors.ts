@@ -11,7 +11,7 @@ export const withPathsInErrors = (routes: readonly Route[]): readonly Route[] =>
       try {
         await route.handle(api, context);
       } catch (thrown) {
-        if (thrown instanceof ShoalError && thrown.status < 500)
+        if (thrown instanceof ShoalError && thrown.status < 500 && !route.isProxied)
           thrown.message = withHostPaths(await requireManager(api).read(), thrown.message);
         throw thrown;
       }

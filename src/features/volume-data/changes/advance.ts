@@ -5,7 +5,7 @@ import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-
 import { isNodeUp } from '../../../manager/status/service-slots.js';
 import { changesUnderWay, holdsTasks, replacesData } from '../../../manager/volumes/changes.js';
 import { isActive } from '../../../model/node/availability.js';
-import { nodeDisplayName } from '../../../model/node/node-names.js';
+import { nodeDisplayName, nodeReference } from '../../../model/node/node-names.js';
 import { hasReason, nodeIDsOf } from '../../../model/reasons/reasons.js';
 import type { Node, OperationInit, Task, VolumeChange } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
@@ -94,7 +94,7 @@ const steps: Readonly<Record<string, (move: Move) => Step>> = {
     if (settingAside !== undefined) return settingAside;
     const left = group.names.find((name) => view.volumeOn(to.ID, name)?.IsGivenUp);
     if (left !== undefined) {
-      const failure = `${node} still has a previous volume ${left}; remove it there with docker volume rm`;
+      const failure = `${node} still has a previous volume ${left}; remove it with: shoal volume rm --node ${nodeReference(view, to)} ${left}`;
       return awaitingReport(move, `the removal of the previous volume ${left} on ${node}`, failure);
     }
     const { CopyID: ID, Stack, Volumes } = change;

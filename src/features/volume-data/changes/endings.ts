@@ -4,17 +4,14 @@ import { replacesData, replicaOf } from '../../../manager/volumes/changes.js';
 import { currentData, volumeLocationID, writeLocation } from '../../../manager/volumes/replica-data.js';
 import { stacksNamedIn } from '../../../manager/volumes/shown-text.js';
 import { standbysOf } from '../../../manager/volumes/standby.js';
+import { trashExpiryOf } from '../../../model/trash.js';
 import type { OperationInit, VolumeChange, VolumeCopy, VolumeCopyInit } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
 import { historiesOf, resetSuspicions } from '../backups/history.js';
 import { clearPartlyRestored, markPartlyRestored } from '../backups/partial-restores.js';
 import { isSourceGone, releaseLostVolumes } from '../lost/lost-source.js';
-import { returningDirectories } from '../mounts/project-directories.js';
 import { changeActions, progressOf, removeWork, workOf } from './progress.js';
-
-/** For the old copies of moves, and for changes that have ended. */
-export const keep_ms = 24 * 3_600_000;
 
 /** The copy of what the target had under the volumes' names. */
 export const formerCopyID = ({ ID }: VolumeChange): string => `${ID}-former`;
@@ -54,7 +51,10 @@ export function completeChange(view: View, change: VolumeChange, now: number): O
   const histories = arrivingHistories(view, change);
   for (const name of volumeNamesOf(change)) {
     const [old, moved] = [view.volumeOn(FromNodeID, name), view.volumeOn(ToNodeID, name)];
-    const Owner = old?.Owner ?? { Stack: change.Stack };
+    const Owner = old?.Owner ?? {
+      Stack: change.Stack,
+      ServiceName: view.get('VolumeCopy', change.CopyID)?.Retired?.ServiceName,
+    };
     const generation = { Generation: view.index, SupersededBy: undefined, IsUnconfirmed: undefined };
     const FormerNodeIDs = old?.Description?.Alias?.ProjectPath ? [...new Set([...old.FormerNodeIDs, FromNodeID])] : [];
     const arrived = { Owner, FormerNodeIDs, HistoryStartedAt: histories[name] ?? new Date(now).toISOString() };
@@ -161,7 +161,6 @@ function keepFormer(view: View, change: VolumeChange, now: number): OperationIni
     Purpose: 'replaced',
     NodeID: change.ToNodeID,
     StateAt,
-    ...(returningDirectories(view, change).length > 0 && { ExpiresAt: '' }),
   });
 }
 
@@ -180,9 +179,9 @@ function leaveInPlace(
   ];
 }
 
-/** Only the old copy of a move expires: the volumes have all of its data. */
+/** It goes to the trash. After an automatic failover it does not expire: nobody has asked to give up its last writes. */
 function keepCopy(view: View, change: VolumeChange, now: number, copy: VolumeCopyInit): OperationInit {
-  const ExpiresAt = replacesData(change) ? '' : new Date(now + keep_ms).toISOString();
+  const ExpiresAt = change.MaxLossMilliseconds > 0 ? '' : trashExpiryOf(new Date(now).toISOString());
   const { Stack, Volumes } = change;
   const Histories = historiesOf(view, copy.NodeID ?? '', volumeNamesOf(change));
   return { Action: 'create', VolumeCopy: { Stack, Volumes, Histories, ExpiresAt, ...copy } };

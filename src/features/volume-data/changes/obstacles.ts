@@ -3,11 +3,13 @@ import { volumeNamesByNode } from '../../../manager/volumes/task-volumes.js';
 import { unplaceableOn } from '../../../manager/volumes/trial-placement.js';
 import { unconfirmedExclusion } from '../../../manager/volumes/volume-checks.js';
 import { isActive } from '../../../model/node/availability.js';
-import { nodeDisplayName, nodeNameByID } from '../../../model/node/node-names.js';
+import { nodeDisplayName, nodeNameByID, nodeReference } from '../../../model/node/node-names.js';
 import type { Random } from '../../../model/random.js';
 import { volumePlacementLabel } from '../../../model/service/local-volumes.js';
-import type { Node, VolumeDescription } from '../../../model/types.js';
-import { volumeNamesOf } from '../../../model/volume/copies.js';
+import type { Node, Volume, VolumeCopy, VolumeDescription } from '../../../model/types.js';
+import { parseAnonymousName } from '../../../model/volume/aliases.js';
+import { isRemovedVolume, volumeNamesOf } from '../../../model/volume/copies.js';
+import { historyOf } from '../../../model/volume/generations.js';
 import { unpinnedLabel } from '../../../model/volume/host-mounts.js';
 import type { View } from '../../../store/view.js';
 import { strandedDirectories, unpinCommand } from '../lost/stranded-directories.js';
@@ -106,10 +108,21 @@ function nameObstacle(
     if (volume?.Description?.Alias?.Directory && !groupsOn(view, to.ID).some(({ names }) => names.includes(name)))
       continue;
     if (volume !== undefined && !volume.IsUnwritten && !(volume.IsGivenUp && replaceable.includes(name)))
-      return `${node} has a volume ${name} already; if nothing needs it, remove it there with docker volume rm`;
+      return `${node} has a volume ${name} already; if nothing needs it: shoal volume rm --node ${nodeReference(view, to)} ${name}`;
   }
   const other = tasksOfGroup(view, to.ID, { names: group.names, uses: [] }).find((task) => !task.VolumeChangeID);
   return other && `${other.Name} on ${node} mounts a volume of that name`;
+}
+
+/** The volumes that a copy or a backup may replace. Those that existed beside a removed volume are the data of other replicas. */
+export function volumesReplacedBy(view: View, name: string, copy: VolumeCopy | undefined): Volume[] {
+  const isSibling = (volume: Volume) =>
+    copy !== undefined &&
+    isRemovedVolume(copy) &&
+    !parseAnonymousName(name) &&
+    volume.NodeID !== copy.NodeID &&
+    Date.parse(historyOf(volume)) < Date.parse(copy.StateAt);
+  return [...view.volumesNamed(name)].filter((volume) => !volume.IsGivenUp && !isSibling(volume));
 }
 
 /** Why the volumes `names`, which belong to `group` on `from`, cannot get other data on `to`. */
@@ -119,12 +132,13 @@ export function replacementObstacle(
   to: Node,
   names: readonly string[],
   group: MovingGroup,
+  copy: VolumeCopy | undefined,
 ): string | undefined {
   for (const name of names) {
     const there = view.volumeOn(to.ID, name)?.Description;
     const obstacle = there ? kindObstacle(there) : undefined;
     if (obstacle !== undefined) return obstacle;
-    const other = from ? undefined : [...view.volumesNamed(name)].find(({ IsGivenUp }) => !IsGivenUp);
+    const [other] = from ? [] : volumesReplacedBy(view, name, copy);
     if (other !== undefined) return `${nodeNameByID(view, other.NodeID)} has a volume ${name}`;
   }
   const stranger = from?.Status?.State === 'ready' ? strangerObstacle(view, from, group) : undefined;

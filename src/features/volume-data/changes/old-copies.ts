@@ -2,10 +2,12 @@ import { checkNodeState, updateIfUnchanged } from '../../../manager/replicated-s
 import { changesUnderWay } from '../../../manager/volumes/changes.js';
 import { rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
 import { isCopyReported, isPromotable } from '../../../manager/volumes/standby.js';
+import { stackLabel } from '../../../model/service/stack-label.js';
+import { trashExpiryOf } from '../../../model/trash.js';
 import type { OperationInit, Volume, VolumeCopy } from '../../../model/types.js';
-import { isInStackDirectory } from '../../../model/volume/aliases.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
+import { mayRun } from './group.js';
 import { removeWork, workIDOf } from './progress.js';
 
 const retry_ms = 10_000;
@@ -30,6 +32,7 @@ export function tendCopy(view: View, copy: VolumeCopy, isDue: (at_ms: number) =>
     const hasExpired = ExpiresAt !== '' && isDue(Date.parse(ExpiresAt));
     return hasExpired && !mayBeNeeded(view, copy) ? discardUnneededCopy(view, copy) : [];
   }
+  if (work === undefined && IsInPlace && awaitsRemovedTasks(view, copy)) return [];
   if (work === undefined)
     return [
       { Action: 'create', VolumeWork: { ID: workIDOf(copy, Action), Action, NodeID, Stack, Volumes, CopyID: ID } },
@@ -41,14 +44,17 @@ export function tendCopy(view: View, copy: VolumeCopy, isDue: (at_ms: number) =>
   }
   if (State !== 'done') return [];
   if (!IsInPlace) return forget;
-  // The time for which its node was down does not count: nobody could recover the data then.
-  const kept_ms = Date.parse(ExpiresAt) - Date.parse(copy.StateAt);
-  // Nor does the time for which a process on the node went on writing.
-  const wasInUse = copy.Error !== '' && kept_ms > 0 && Volumes.some(({ Alias }) => isInStackDirectory(Alias));
-  const expiry = (copy.Retired?.IsUnexpected || wasInUse) && {
-    ExpiresAt: new Date(Date.parse(work.UpdatedAt) + kept_ms).toISOString(),
-  };
-  return [update({ ...expiry, IsInPlace: false, IsDiscarded: IsDiscarded || !HadData, Error: '' }), removeWork(work)];
+  // Its time in the trash begins now: before, nobody could restore it, and a process on its node may have written to it.
+  const setAside = { IsInPlace: false, ExpiresAt: ExpiresAt && trashExpiryOf(work.UpdatedAt), Error: '' };
+  return [update({ ...setAside, IsDiscarded: IsDiscarded || !HadData }), removeWork(work)];
+}
+
+/** A volume is often removed right after its services. Their tasks may still write to it, or create it again. */
+function awaitsRemovedTasks(view: View, { Retired, NodeID, Stack }: VolumeCopy): boolean {
+  if (!Retired) return false;
+  return [...view.tasksOfNode(NodeID)]
+    .filter((task) => mayRun(task) && (task.ServiceLabels[stackLabel] ?? '') === Stack)
+    .some(({ DesiredState, ServiceID }) => DesiredState === 'remove' || !view.get('Service', ServiceID));
 }
 
 /** A copy is unneeded only while the nodes with its data are as the plan saw them, and a report may be committed before the plan. */
@@ -60,7 +66,7 @@ export function discardUnneededCopy(view: View, copy: VolumeCopy, newer: readonl
 }
 
 /** Any other node would remove a discarded copy only on its return, when that may be the last one. */
-export const isOnReadyNode = (view: View, { NodeID }: VolumeCopy): boolean =>
+export const isOnReadyNode = (view: View, { NodeID }: Pick<VolumeCopy, 'NodeID'>): boolean =>
   view.get('Node', NodeID)?.Status?.State === 'ready';
 
 /** Of an expired copy. A retired volume is meant to be deleted, so it does not wait for its node. */

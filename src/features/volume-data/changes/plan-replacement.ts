@@ -14,12 +14,13 @@ import type {
   VolumeCopy,
   VolumeDescription,
 } from '../../../model/types.js';
-import { volumeNamesOf } from '../../../model/volume/copies.js';
+import { isInStackDirectory } from '../../../model/volume/aliases.js';
+import { isRemovedVolume, volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
 import { withGlobalUses } from '../backups/global-services.js';
 import { directoryObstacle, withDirectory } from '../mounts/aliased-volumes.js';
 import { groupOfVolumes } from './group.js';
-import { nodeObstacle, placementObstacle, replacementObstacle, rivalObstacle } from './obstacles.js';
+import { nodeObstacle, placementObstacle, replacementObstacle, rivalObstacle, volumesReplacedBy } from './obstacles.js';
 import { candidateNodes, firstFit } from './targets.js';
 
 export interface PromotionRequest {
@@ -74,9 +75,12 @@ export function promotionOf(
 
 /** The node whose volumes the copy is a state of; undefined if no node has any; or why that is not known. Others may be those of another replica. */
 function nodeReplacedBy(view: View, copy: VolumeCopy): Node | string | undefined {
-  const volumes = volumeNamesOf(copy).flatMap((name) => [...view.volumesNamed(name)]);
-  const ids = new Set(volumes.filter(({ IsGivenUp }) => !IsGivenUp).map(({ NodeID }) => NodeID));
-  const own = [copy.HeirNodeID, copy.SourceNodeID, copy.NodeID].find((id) => ids.has(id));
+  const ids = new Set(
+    volumeNamesOf(copy).flatMap((name) => volumesReplacedBy(view, name, copy).map(({ NodeID }) => NodeID)),
+  );
+  // After a removal, the next deployment may have started empty on any node.
+  const successors = isRemovedVolume(copy) && ids.size === 1 ? ids : [];
+  const own = [copy.HeirNodeID, copy.SourceNodeID, copy.NodeID, ...successors].find((id) => ids.has(id));
   if (own !== undefined || ids.size === 0) return nodeOrRemoved(view, own ?? '');
   const nodes = joinedNames(
     [...ids].map((id) => nodeNameByID(view, id)),
@@ -105,7 +109,11 @@ function replacementOf(
   random: Random,
 ): VolumeChange | string {
   const names = volumeNamesOf(fields);
-  const unlabelled = names.map((name) => directoryObstacle(view, name, fields.Stack)).find(Boolean);
+  const copy = view.get('VolumeCopy', fields.CopyID ?? '');
+  // The path of a copy is on record, and needs no service's permission if Shoal has created it.
+  const unlabelled = fields.Volumes.filter(({ Alias }) => !copy || !isInStackDirectory(Alias))
+    .map(({ Name }) => directoryObstacle(view, Name, fields.Stack))
+    .find(Boolean);
   if (unlabelled !== undefined) return unlabelled;
   const group = groupOfVolumes(view, from?.ID ?? '', names);
   const groupOn = ({ ID }: Node) =>
@@ -119,7 +127,7 @@ function replacementOf(
     (node) =>
       nodeObstacle(node) ??
       rivalObstacle(view, from, node, group) ??
-      replacementObstacle(view, from, node, [...names, ...empty], groupOn(node)) ??
+      replacementObstacle(view, from, node, [...names, ...empty], groupOn(node), copy) ??
       (node.ID === from?.ID ? undefined : placementObstacle(view, node, group, now_ms, random, needsHostPaths)),
   );
   if (typeof to === 'string') return to;

@@ -58,7 +58,10 @@ export function stepOfReplacement(stage: Stage): Step {
     return `${nodeDisplayName(from!)} is back, with newer data`;
   const group = withGlobalUses(view, groupOfChange(view, change), change);
   const names = [...volumeNamesOf(change), ...change.EmptyVolumes];
-  const obstacle = nodeObstacle(to) ?? failedWork(stage) ?? replacementObstacle(view, from, to, names, group);
+  const obstacle =
+    nodeObstacle(to) ??
+    failedWork(stage) ??
+    replacementObstacle(view, from, to, names, group, view.get('VolumeCopy', change.CopyID));
   if (obstacle !== undefined) return obstacle;
   // Replicas that join are held too. Those that leave while they are held keep their place in it, as their tasks are stopped for it.
   const known = new Set(change.Uses.map(replicaName));

@@ -1,6 +1,5 @@
 import { oneLine } from '../../../cli/base/output/table.js';
 import { formatBytes } from '../../../cli/base/output/units.js';
-import { quotePath } from '../../../model/shell-words.js';
 import { joinedNames } from '../../../model/text.js';
 import { formatSpan } from '../../../model/units.js';
 import { shortTime } from '../../../model/wording.js';
@@ -45,14 +44,9 @@ export function successText(move: Move): string {
   const done = Kind === 'move' ? movedText(move) : replacedText(move);
   if (!OldCopyID) return done + undoText(move);
   const until = OldCopyExpiresAt ? ` until ${shortTime(OldCopyExpiresAt)}` : '';
-  if (Kind === 'move')
-    return `${done}\nThe old copy stays on ${OldCopyNode}${until}. To remove it now: shoal volume discard ${OldCopyID}`;
-  return [
-    done,
-    `The previous data is kept on ${OldCopyNode}${until}.`,
-    `  To roll back: shoal volume promote --copy ${OldCopyID} ${quotePath(shownVolumes(move)[0] ?? '')}`,
-    `  To remove it: shoal volume discard ${OldCopyID}`,
-  ].join('\n');
+  const [place, purge] = [`in the trash on ${OldCopyNode}${until}`, `To delete it now: shoal trash empty ${OldCopyID}`];
+  if (Kind === 'move') return `${done}\nThe old copy is ${place}. ${purge}`;
+  return `${done}\nThe previous data is ${place}.\n  To roll back: shoal trash restore ${OldCopyID}\n  ${purge}`;
 }
 
 function undoText({ InPlace }: Move): string {
@@ -102,7 +96,6 @@ export function replacementText(move: Move, now_ms: number, isDryRun: boolean): 
     const stop = Services.length > 0 ? ` The tasks of ${joinedNames(Services, 'and')} ${will} stop meanwhile.` : '';
     return `${titleOfMove(move)} ${will} be overwritten from the backup${age}.${stop}\nLater writes and newer files there ${will} be missing. The previous data ${will} be saved in the repository first.`;
   }
-  const kept =
-    FromNode && !IsFromNodeRemoved ? ` The previous data ${will} be kept on ${FromNode} until you discard it.` : '';
+  const kept = FromNode && !IsFromNodeRemoved ? ` The previous data ${will} go to the trash on ${FromNode}.` : '';
   return `${volumesOfMove(move)} ${will} continue on ${ToNode}${tasks}, from the ${source}${age}.\nLater writes ${will} be missing.${kept}`;
 }

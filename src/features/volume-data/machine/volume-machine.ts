@@ -53,7 +53,7 @@ export interface VolumeMachine {
 
   /**
    * Makes the volumes a copy, unless they are empty or absent, and removes their names and the stopped containers of tasks that mount them.
-   * Throws while a running container does. It gives the same answer again until the copy is removed.
+   * A local volume with options counts as empty. Throws while a running container mounts one. It gives the same answer again until the copy is removed.
    */
   setAside(copyID: string, volumes: readonly string[]): Promise<{ hadData: boolean }>;
 

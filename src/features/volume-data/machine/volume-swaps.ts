@@ -154,11 +154,16 @@ export class VolumeSwaps {
     const aside = asideOf(copyID, names);
     const [engineNames, directories] = [this.volumes.engineNames(names), this.volumes.directories(names)];
     const stableNames = new Map(names.map((name) => [this.volumes.engineName(name), name]));
-    const [existing, state, obstacle] = await Promise.all([
+    const [found, state, obstacle] = await Promise.all([
       this.volumes.findAll(engineNames),
       this.volumes.find(aside.state),
       this.#obstacle(names),
     ]);
+    // A local volume with options only mounts files that are elsewhere, and the engine leaves those when it removes it.
+    const mounting = found.filter(({ Driver, Options }) => Driver === 'local' && Object.keys(Options ?? {}).length > 0);
+    for (const { Name } of mounting)
+      await this.volumes.removeStoppedTasks([Name]).then(() => this.volumes.remove(Name));
+    const existing = found.filter((volume) => !mounting.includes(volume));
     if (existing.length + directories.length === 0 && state === undefined) return { hadData: false };
     for (const volume of existing) requirePlainVolume(volume);
     const copy = await this.volumes.createCopy(copyID, names);

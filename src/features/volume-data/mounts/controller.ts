@@ -39,7 +39,7 @@ import { workOf } from '../changes/progress.js';
 import { waitsForVolumeNode } from './empty-volumes.js';
 import { inheritVolumes } from './inherit-volumes.js';
 import { isLastRecord, updateDirectoryAliases } from './project-directories.js';
-import { recordingSteps } from './record-contents.js';
+import { justRemovedServices, recordingSteps } from './record-contents.js';
 import { retireLeftovers, retireVolumes } from './retire-volumes.js';
 import { hasBackupsOrCopies, implicitLocations, type MountPlan, volumeAt } from './track-mounts.js';
 
@@ -66,10 +66,12 @@ export class MountController implements Controller {
       ? [...this.#changed].flatMap((name) => view.byName('Service', name) ?? [])
       : [...view.list('Service')];
     const planning = { view, now, newID: () => newID(random) };
-    const forEach = (step: (service: Service) => OperationInit[]) => () => services.filter(tracksData).flatMap(step);
+    const removed = justRemovedServices(view);
+    const forEach = (some: Service[], step: (service: Service) => OperationInit[]) => () =>
+      some.filter(tracksData).flatMap(step);
     for (const step of [
-      ...recordingSteps(planning).map(forEach),
-      forEach((service) => inheritVolumes(view, service)),
+      ...recordingSteps(planning).map((step) => forEach([...services, ...removed], step)),
+      forEach(services, (service) => inheritVolumes(view, service)),
       retireVolumes,
       updateDirectoryAliases,
       updateLocations,

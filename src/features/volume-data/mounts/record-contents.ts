@@ -1,4 +1,5 @@
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
+import { complete } from '../../../model/encoding/codec.js';
 import type { OperationInit, Service, Volume, VolumeLocation } from '../../../model/types.js';
 import { imageIdentitiesOf } from '../../../model/volume/kept-volumes.js';
 import type { View } from '../../../store/view.js';
@@ -19,6 +20,20 @@ export function recordingSteps(planning: MountPlan): ((service: Service) => Oper
       return own ? recordContents(view, service, own) : [];
     },
   ];
+}
+
+/** Stand-ins for removed services whose tasks still have anonymous volumes: a service may be removed before those are on record. */
+export function justRemovedServices(view: View): Service[] {
+  const services = new Map<string, Service>();
+  for (const { Description, Owner } of view.list('Volume')) {
+    const task = view.get('Task', Description?.Anonymous?.TaskID ?? '');
+    if (!task || task.Slot === 0 || view.get('Service', task.ServiceID)) continue;
+    // The volumes of a takeover that is undone belong to Compose again.
+    if (view.get('ComposeTakeover', Owner?.Stack ?? '')?.Err) continue;
+    const Spec = { Name: task.ServiceName, Labels: task.ServiceLabels, TaskTemplate: task.Spec };
+    services.getOrInsertComputed(task.ServiceID, (ID) => complete('Service', { ID, Spec }));
+  }
+  return [...services.values()];
 }
 
 /** Copies into the locations of the service's anonymous volumes what their nodes have found: a report lasts only as long as a container. */

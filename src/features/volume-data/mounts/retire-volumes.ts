@@ -7,6 +7,7 @@ import { backupsOfVolume, mustNotStartEmpty } from '../../../manager/volumes/los
 import { hasRun, writeLocation } from '../../../manager/volumes/replica-data.js';
 import { volumePlacementOf } from '../../../model/service/local-volumes.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
+import { trashExpiryOf } from '../../../model/trash.js';
 import type {
   KeptContents,
   OperationInit,
@@ -15,10 +16,12 @@ import type {
   Task,
   Volume,
   VolumeCopy,
+  VolumeCopyInit,
   VolumeLocation,
 } from '../../../model/types.js';
 import { parseAnonymousName } from '../../../model/volume/aliases.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
+import { historyOf } from '../../../model/volume/generations.js';
 import { isReplaceable, isUnpinnedTarget, mountedKeptVolumes, suitsImage } from '../../../model/volume/kept-volumes.js';
 import { nameOfVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
@@ -28,9 +31,8 @@ import { MountIndex } from './mount-index.js';
 import { engineNameOf, implicitLocations, type MountPlan, volumeAt } from './track-mounts.js';
 import { contentsOfVolume, latestTasksOf, writableMountsOf } from './writable-mounts.js';
 
-// Shoal deletes the data of an anonymous volume only as an old copy that has expired.
+// Shoal deletes the data of an anonymous volume only as a copy in the trash that has expired.
 
-export const retired_days = 7;
 /** For each service and node, of volumes that are new in each task: a crash loop must not fill the disk. */
 const leftovers_max = 3;
 
@@ -60,7 +62,10 @@ export function retireVolumes(planning: MountPlan): OperationInit[] {
       (Contents?.Kind === 'empty' && view.get('Node', NodeID)!.Status?.State === 'down');
     const IsUnexpected = mayHaveData && wouldKeep(service, parseAnonymousName(location.Volume)?.target ?? '', Contents);
     const copy = newCopy(planning, volume, { ServiceName, IsHeld: !service, IsUnexpected });
-    return service ? [copy, releaseLocation(view, location), giveUp(volume)] : copy;
+    // The volume is written in either case, so that a simultaneous removal of it conflicts.
+    return service
+      ? [copy, releaseLocation(view, location), giveUp(volume)]
+      : [copy, updateIfUnchanged('Volume', volume)];
   });
 }
 
@@ -149,19 +154,22 @@ export function retireLeftovers(planning: MountPlan): OperationInit[] {
   return [];
 }
 
-export function newCopy(
-  { now, newID }: MountPlan,
-  { NodeID, Owner, Description }: Volume,
-  Retired: RetiredVolumeInit,
-): OperationInit {
-  const [StateAt, ExpiresAt] = [now, now + retired_days * 86_400_000].map((ms) => new Date(ms).toISOString());
-  const copy = { ID: newID(), NodeID, Stack: Owner?.Stack, Volumes: [Description!], StateAt, ExpiresAt, Retired };
-  return { Action: 'create', VolumeCopy: { ...copy, Purpose: 'replaced', IsInPlace: true } };
+export const newCopy = (planning: MountPlan, volume: Volume, Retired: RetiredVolumeInit): OperationInit => ({
+  Action: 'create',
+  VolumeCopy: retiredCopyOf(planning, volume, Retired),
+});
+
+/** The copy as which a volume goes to the trash. */
+export function retiredCopyOf({ now, newID }: MountPlan, volume: Volume, Retired: RetiredVolumeInit): VolumeCopyInit {
+  const [{ NodeID, Owner, Description }, StateAt] = [volume, new Date(now).toISOString()];
+  const copy = { ID: newID(), NodeID, Stack: Owner?.Stack, Volumes: [Description!], StateAt, Retired };
+  const Histories = { [nameOfVolume(volume)]: historyOf(volume) };
+  return { ...copy, Histories, ExpiresAt: trashExpiryOf(StateAt), Purpose: 'replaced', IsInPlace: true };
 }
 
 const volumeOfCopy = (view: View, copy: VolumeCopy) => view.volumeOn(copy.NodeID, volumeNamesOf(copy)[0]!);
 
-const giveUp = (volume: Volume) => updateIfUnchanged('Volume', { ...volume, IsGivenUp: true });
+export const giveUp = (volume: Volume): OperationInit => updateIfUnchanged('Volume', { ...volume, IsGivenUp: true });
 
 /** It stays on record, so that the tasks which had the volume do not bring it back. */
 const releaseLocation = (view: View, location: VolumeLocation) =>

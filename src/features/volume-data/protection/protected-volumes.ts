@@ -1,22 +1,19 @@
-import { changesUnderWay, replacesData, replicaOf } from '../../../manager/volumes/changes.js';
+import { changesUnderWay, replacesData } from '../../../manager/volumes/changes.js';
 import { nodeOfData, rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
-import { currentData, volumeLocationID, volumeOfData } from '../../../manager/volumes/replica-data.js';
-import { namedMountsOf } from '../../../manager/volumes/task-volumes.js';
-import { copiesFor } from '../../../manager/volumes/unused-copies.js';
+import { currentData, volumeOfData } from '../../../manager/volumes/replica-data.js';
 import { isRehearsal } from '../../../model/recovery.js';
-import { volumePlacementOf } from '../../../model/service/local-volumes.js';
-import { isGlobal } from '../../../model/service/service-mode.js';
-import { isDesiredUp } from '../../../model/task/task-states.js';
-import type { ProtectedVolumes, Service, Volume } from '../../../model/types.js';
-import { isDirectoryName } from '../../../model/volume/aliases.js';
+import type { ProtectedVolumes } from '../../../model/types.js';
 import { copyVolumeName, copyVolumeNames, volumeNamesOf } from '../../../model/volume/copies.js';
 import { historyOf } from '../../../model/volume/generations.js';
-import { differsFromRequest } from '../../../model/volume/requests.js';
-import { nameOfVolume } from '../../../model/volume/storage.js';
+import { isGeneratedName, nameOfVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
 import { formerCopyID } from '../changes/endings.js';
+import { MountIndex } from '../mounts/mount-index.js';
 
-/** By id of a node: the volumes that no prune may remove there, and the generations that it is to store. */
+/**
+ * By id of a node: the volumes that no prune may remove there, and the generations that it is to store. Protected are all copies, and every volume
+ * that a service mounts or has ever mounted, except for anonymous volumes that end with their container.
+ */
 export function protectedVolumes(view: View): ReadonlyMap<string, ProtectedVolumes> {
   const byNode = new Map<string, ProtectedVolumes>();
   const on = (nodeID: string) => byNode.getOrInsertComputed(nodeID, () => ({ Names: [], Generations: [] }));
@@ -44,15 +41,17 @@ export function protectedVolumes(view: View): ReadonlyMap<string, ProtectedVolum
   const current = [...currentData(view)].map(([id, data]) => {
     return { id, ...data, volume: volumeOfData(view, { ...data, nodeID: nodeOfData(view, data, rejoined) }) };
   });
-  const located = new Map(current.map(({ id, volume }) => [id, volume]));
-  for (const service of view.list('Service'))
-    for (const volume of volumesNeededBy(view, service, located)) protect(volume.NodeID, [nameOfVolume(volume)]);
-  for (const { ID, ServiceName, IsKept, Volume: source } of view.list('VolumeLocation')) {
-    // That of a removed service is about to become an old copy.
-    const isAnonymous = located.get(ID)?.Description?.Alias?.Volume;
-    const volume = (view.byName('Service', ServiceName) || isAnonymous) && located.get(ID);
-    // A kept anonymous volume would otherwise be removed with its first container. A directory has only its marker to protect.
-    if (volume && (IsKept || isDirectoryName(source))) protect(volume.NodeID, [nameOfVolume(volume)]);
+  const mounts = new MountIndex(view);
+  for (const volume of view.list('Volume')) {
+    const [{ NodeID, Owner, Description }, name] = [volume, nameOfVolume(volume)];
+    const isAnonymous = Description?.Anonymous || Description?.Alias?.Volume;
+    if (((Owner?.ServiceName || Owner?.Stack) && !isAnonymous) || mounts.isMountedByName(name)) protect(NodeID, [name]);
+  }
+  for (const { id, volume, source, nodeID } of current) {
+    // A kept anonymous volume would otherwise be removed with its first container.
+    if (volume && view.get('VolumeLocation', id)?.IsKept) protect(volume.NodeID, [nameOfVolume(volume)]);
+    // Nodes report a volume with a generated name only while a container has it.
+    if (isGeneratedName(source) && mounts.isMountedByName(source)) protect(nodeID, [source]);
   }
   for (const [volume, uses] of Map.groupBy(current, (data) => data.volume)) {
     // The real cluster would take what a rehearsal has left on a machine for its newest data.
@@ -71,35 +70,4 @@ export function protectedVolumes(view: View): ReadonlyMap<string, ProtectedVolum
   }
   for (const list of byNode.values()) list.Names = [...new Set(list.Names)].sort();
   return byNode;
-}
-
-/** Also those of running tasks: after a crash or a reboot there may be no daemon to protect them in time. `located`: by `volumeLocationID`. */
-function volumesNeededBy(
-  view: View,
-  { ID, Spec, ScaleStatus }: Service,
-  located: ReadonlyMap<string, Volume | undefined>,
-): Volume[] {
-  if (Spec === null || volumePlacementOf(Spec.Labels) === 'ignore') return [];
-  const tasks = [...view.tasksOfService(ID)].filter(({ DesiredState }) => DesiredState !== 'remove');
-  // Future tasks count: the next run of a job, that of a global service on a drained node, and the one that wakes an idle service.
-  const slots = new Set(isGlobal(Spec.Mode) ? [0] : tasks.map(({ Slot }) => Slot));
-  if (ScaleStatus?.State === 'idle') slots.add(1);
-  const users = [
-    ...[...slots].map((Slot) => ({ ServiceName: Spec.Name, Slot, Spec: Spec.TaskTemplate })),
-    ...tasks.filter((task) => isDesiredUp(task) && task.Slot !== 0),
-  ];
-  return users.flatMap((user) =>
-    namedMountsOf(user.Spec).flatMap((mount) => {
-      const own = located.get(volumeLocationID(mount.Source, replicaOf(user)));
-      // Restored managers do not know yet under which node its machine is back. One that a recovery replaces does not come back.
-      const isReplaced = [...view.list('Recovery')].some(({ Nodes }) => Nodes.some(({ ID }) => ID === own?.NodeID));
-      if (own && !isReplaced && view.get('Node', own.NodeID)?.VolumeCheck)
-        return [...view.volumesNamed(nameOfVolume(own))];
-      if (own !== undefined) return own;
-      const found = copiesFor(view, mount.Source, replicaOf(user), user.Spec);
-      // The owner is asked to remove a volume with other options, and all but one of several unused ones.
-      if (found.length > 1 && user.Slot !== 0) return [];
-      return found.filter(({ Description }) => !differsFromRequest(Description!, mount));
-    }),
-  );
 }

@@ -17,7 +17,8 @@ const batch_ms_min = 50;
 const relevantKinds = ['Cluster', 'Node', 'Service', 'Volume', 'VolumeChange', 'VolumeCopy', 'VolumeLocation'];
 
 const beginsToKeep = ({ kind, before, after }: Change) =>
-  kind === 'VolumeLocation' && (after as VolumeLocation)?.IsKept && !(before as VolumeLocation)?.IsKept;
+  (kind === 'VolumeCopy' && before === undefined) ||
+  (kind === 'VolumeLocation' && (after as VolumeLocation)?.IsKept && !(before as VolumeLocation)?.IsKept);
 
 /** Tells nodes which volumes to protect, and stores why they cannot, on any manager. */
 export class ProtectionExchange implements DispatcherFeature {
@@ -36,17 +37,15 @@ export class ProtectionExchange implements DispatcherFeature {
     const isRelevant = ({ kind, before, after }: Change) =>
       kind === 'Task' ? namedMountsOf(((after ?? before) as Task).Spec).length > 0 : relevantKinds.includes(kind);
     this.#hasNewKeptVolume ||= changes.some(beginsToKeep);
-    if (changes.some((change) => this.#mayReleaseVolumes(change))) this.#sendChangedLists();
+    if (this.#hasNewKeptVolume && changes.some((change) => this.#removesTask(change))) this.#sendChangedLists();
     else if (changes.some(isRelevant)) this.#schedule();
   }
 
-  /** A node must get its new list before it hears of a task's removal: `docker volume rm` may follow at once. */
-  #mayReleaseVolumes({ kind, before, after }: Change): boolean {
+  /** A node must get its new list before it hears of a task's removal. */
+  #removesTask({ kind, before, after }: Change): boolean {
     const [was, task] = [before as Task | undefined, after as Task | undefined];
     if (kind !== 'Task' || was === undefined || was.DesiredState === 'remove') return false;
-    const isRemoved = task ? task.DesiredState === 'remove' : !this.context.store.get('Service', was.ServiceID);
-    const session = isRemoved && this.context.sessionOf(was.NodeID);
-    return Boolean(session && (this.#hasNewKeptVolume || this.#sent.get(session)?.Names.length));
+    return task ? task.DesiredState === 'remove' : !this.context.store.get('Service', was.ServiceID);
   }
 
   receive({ nodeID }: FeatureSession, { ProtectionReport }: FromNode): void {

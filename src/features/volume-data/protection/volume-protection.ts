@@ -4,6 +4,7 @@ import { newID } from '../../../model/ids.js';
 import type { ProtectedVolumes, VolumeDescription, VolumeGeneration } from '../../../model/types.js';
 import { isDirectoryName } from '../../../model/volume/aliases.js';
 import { generationIn, markerOf } from '../../../model/volume/generations.js';
+import { isPlainVolume } from '../../../model/volume/storage.js';
 import type { NodeContext } from '../../../worker/tasks/node-feature.js';
 
 /** Somebody may have stopped or removed the container. That leaves them the time to remove a volume on purpose. */
@@ -99,7 +100,7 @@ export class VolumeProtection {
     const wanted = new Set(Names.filter((name) => !this.#released.has(name)));
     // No prune removes a volume with options, and a mount would keep its device busy.
     const names = volumes
-      .filter(({ Driver, Options }) => Driver === 'local' && Object.keys(Options).length === 0)
+      .filter(isPlainVolume)
       .filter((volume) => !obsolete.includes(volume) && wanted.has(generationIn(volume)?.Volume ?? volume.Name))
       .map(({ Name }) => Name)
       .filter((name) => !this.#newMarkers.has(name));

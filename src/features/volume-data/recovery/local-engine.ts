@@ -73,7 +73,7 @@ export async function findExistingVolumes({ backend }: Api, { Data }: RecoveryIn
   const warnings = names.map(async (name) => {
     if (!name.startsWith('/'))
       return (await volumes.find(name))
-        ? `this machine has a volume ${name} already, which is not overwritten. If nothing needs it: docker volume rm ${name}`
+        ? `this machine has a volume ${name} already, which is not overwritten. If nothing needs it: docker volume rm ${name}, or once the restore has begun: shoal volume rm --node ${hostname} ${name}`
         : [];
     // Not through the engine, which would create it. A daemon that cannot see it leaves this to the restore.
     return (await readdir(name).catch(() => [])).some((entry) => entry !== 'lost+found')

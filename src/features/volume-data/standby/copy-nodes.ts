@@ -1,6 +1,6 @@
 import { isActive, isSchedulable } from '../../../model/node/availability.js';
 import { parseConstraints, satisfies } from '../../../model/node/constraints.js';
-import { nodeDisplayName } from '../../../model/node/node-names.js';
+import { nodeDisplayName, nodeReference } from '../../../model/node/node-names.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Node, VolumeCopy, VolumeWork } from '../../../model/types.js';
 import { nodeObstacle, placementObstacle, sourceObstacle, targetObstacle } from '../changes/obstacles.js';
@@ -34,7 +34,10 @@ export function misfitOf({ view, changes, hasLasted }: Planning, group: KeptGrou
     const volume = view.volumeOn(node.ID, one);
     return volume !== undefined && !volume.IsUnwritten && !volume.IsGivenUp;
   });
-  return taken && `${name} has a volume ${taken} already; if nothing needs it, remove it there with docker volume rm`;
+  return (
+    taken &&
+    `${name} has a volume ${taken} already; if nothing needs it: shoal volume rm --node ${nodeReference(view, node)} ${taken}`
+  );
 }
 
 /**

@@ -15,7 +15,7 @@ import {
 } from '../../../helpers/data-lab.js';
 import { eventually } from '../../../helpers/eventually.js';
 import { docker, formCluster, shoal, shoalOutput, useTestLab } from '../../../helpers/lab.js';
-import { converged, nodesReady } from '../../../helpers/service.js';
+import { nodesReady } from '../../../helpers/service.js';
 
 describe('the protection from docker system prune', function () {
   this.timeout(240_000);
@@ -162,26 +162,21 @@ describe('the protection from docker system prune', function () {
     await awaitProtection(worker());
   });
 
-  it('has released the volume of a stack when stack rm returns', async () => {
-    const stack = 'com.docker.stack.namespace=shop';
-    await run(
-      `service create -d --no-resolve-image --name=shop_web --label=${stack} --container-label=${stack} ` +
-        `--constraint=node.hostname==${worker().name} --mount=source=shop_files,target=/files shoal/web:1`,
-    );
-    await converged(manager(), 'shop_web', 1);
-    const users = () => protectionOn(worker(), '--all', '--filter=volume=shop_files');
-    await eventually(async () => (await users()).length === 1, 'it is protected');
-    await run('stack rm --detach=false shop');
-    assert.deepEqual(await users(), []);
-  });
-
-  it('lets docker volume rm remove the volume of a removed service', async () => {
+  it('keeps the volume of a service that is scaled to 0, that of a removed one, and one in the trash', async () => {
+    const isStopped = async () => (await onEngine(worker(), 'ps', '-aq', '--filter=name=^db')).length === 0;
+    for (const line of ['service scale db=0', 'service rm db']) {
+      await run(line);
+      await eventually(isStopped, 'its containers are gone');
+      await prune(worker(), 'engine');
+    }
+    await run('volume rm data');
+    await prune(worker(), 'engine');
+    await run('trash restore data');
+    await createDatabase(manager(), worker());
+    assert.equal(await inDatabase(worker(), 'cat /data/file'), 'kept');
     await run('service rm db');
-    await eventually(
-      async () => (await onEngine(worker(), 'ps', '-aq', '--filter=name=^db')).length === 0,
-      'its containers are gone',
-    );
-    await onEngine(worker(), 'volume', 'rm', 'data');
+    await run('volume rm data');
+    await run('trash empty');
   });
 
   it('keeps an anonymous volume that the next task is to get', async () => {

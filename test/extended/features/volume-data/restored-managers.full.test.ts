@@ -58,9 +58,9 @@ describe('a manager that is restored from before a change of volumes', function 
     const findRetired = async () => (await listCopies()).find((id) => !old.includes(id));
     await eventually(async () => (await findRetired()) !== undefined, 'the anonymous volume is kept as a copy');
     await run(`volume discard ${await findRetired()}`);
-    await eventually(() =>
-      onEngine(host(2), 'volume', 'rm', '--force', 'data', 'db.1.anon.tables').then(() => undefined),
-    );
+    await run('volume rm data');
+    await run('trash empty');
+    await eventually(async () => (await listCopies())[0]);
   });
 
   it('finds the data that was moved to its own machine', async () => {

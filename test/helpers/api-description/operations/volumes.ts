@@ -4,6 +4,7 @@ import { base64, flag, integer, list, object, output, text, typed } from '../sch
 const volume = 'Name of the volume';
 const move = 'ID of the move, promotion or restore';
 const backup = 'ID from the list of volume backups';
+const removalWait = 'It waits up to 25 seconds for the nodes that are up.';
 const query = { node: volumeNode };
 const usage = flag("Query the nodes' engines for `Size` (otherwise -1) and `Containers`");
 const Rate = integer("Bytes per second. 0: the cluster's setting; -1: no limit");
@@ -46,6 +47,22 @@ export const volumeOperations: OperationGroups = {
       query: { ...query, usage },
       responses: ok(output('VolumeDetails')),
       errors: { 400: 'Several nodes have a volume of that name, and `node` is not set' },
+    },
+    'DELETE /shoal/volumes/{id}': {
+      id: 'removeVolume',
+      summary: 'Move a volume to the trash, on all nodes that have one of that name',
+      details: `${removalWait} Docker's \`DELETE /volumes/{name}\` does the same, but only on the local node if that has the volume.`,
+      path: nameOrID('volume'),
+      query: { node: text('Remove only the volume on this node') },
+      responses: ok(output('TrashResult')),
+      errors: { 409: 'The volume is in use, or the trash cannot keep it' },
+    },
+    'DELETE /shoal/stacks/{name}/volumes': {
+      id: 'removeStackVolumes',
+      summary: "Move a stack's volumes and project directories to the trash",
+      details: `${removalWait} \`Warnings\` names those that stay, such as volumes in use.`,
+      path: 'Name of the stack',
+      responses: ok(output('TrashResult')),
     },
     'POST /shoal/volumes/{id}/move': {
       id: 'moveVolume',

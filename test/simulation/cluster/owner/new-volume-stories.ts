@@ -70,7 +70,6 @@ class NewVolumeScenario extends DataScenario {
   }
 
   async removeAndDeploy(): Promise<void> {
-    await this.#awaitRecord();
     await this.call('DELETE', '/services/shop_db');
     await this.pass(5_000);
     await this.deploy({});

@@ -63,5 +63,8 @@ describe('an owner who does ordinary things in random order', function () {
   it('keeps the data in an anonymous volume, and never has two writers on it', () =>
     simulateSeeds('owner-anonymous', { short: 1, full: 10 }, ['starts']));
 
+  it('finds a removed volume in the trash, after prunes and outages', () =>
+    simulateSeeds('owner-trash', { short: 1, full: 10 }, ['promotions']));
+
   it('does the same again with the same seed', () => assertRepeatable('owner'));
 });

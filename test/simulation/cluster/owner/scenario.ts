@@ -3,6 +3,7 @@ import { toJSON } from '../../../../src/model/encoding/message-json.js';
 import { directoryVolumeName, isDirectoryName } from '../../../../src/model/volume/aliases.js';
 import { Store } from '../../../../src/store/store.js';
 import type { View } from '../../../../src/store/view.js';
+import { commandIn } from '../../../helpers/suggested-commands.js';
 import type { World } from '../../world.js';
 import { composeFile } from '../features/command-line.js';
 import type { Host } from '../hosts/host.js';
@@ -51,11 +52,13 @@ class OwnerScenario extends Owner {
     [1, () => this.whileServing(() => this.drain())],
   ];
 
-  async run() {
+  private readonly removalActions: typeof this.actions = [[8, () => this.whileServing(() => this.removeAndRestore())]];
+
+  async run({ removesVolumes = false } = {}) {
     const { world } = this;
     try {
       await this.setUp();
-      const weighted = [...this.actions, ...this.projectActions];
+      const weighted = [...this.actions, ...this.projectActions, ...(removesVolumes ? this.removalActions : [])];
       const actions = weighted.flatMap(([weight, action]) => Array<typeof action>(weight).fill(action));
       for (let step = 0; step < steps; step++) {
         this.database.write();
@@ -134,6 +137,7 @@ class OwnerScenario extends Owner {
   private async scaleToZeroAndBack(): Promise<void> {
     await this.type('shoal service scale --detach db=0');
     await this.pass(this.world.between(0, 20_000));
+    this.prune();
     await this.type('shoal service scale --detach db=1');
     await this.release(); // or a rollback would undo the scaling
   }
@@ -146,8 +150,42 @@ class OwnerScenario extends Owner {
     const spec = toJSON('ServiceSpec', this.view.byName('Service', 'db')!.Spec!);
     await this.type('shoal service rm db');
     await this.pass(this.world.between(0, 20_000));
+    this.prune();
     this.tell('db is deployed again');
     await this.call('POST', '/services/create', spec);
+  }
+
+  /** The invariants allow no loss here: all that the volume had must be in the trash. */
+  private async removeAndRestore(): Promise<void> {
+    const { database, world } = this;
+    const [spec, home] = [toJSON('ServiceSpec', this.view.byName('Service', 'db')!.Spec!), database.home!];
+    const deploy = async () => {
+      this.tell('db is deployed again');
+      await this.call('POST', '/services/create', spec);
+    };
+    await this.type('shoal service rm db');
+    const isOff = home.raftID === 0 && world.oneIn(3);
+    if (isOff) {
+      this.tell(`${home.name} is switched off`);
+      home.powerOff();
+      await this.awaitManagers();
+    }
+    const { output } = await this.attempt(`shoal volume rm --node ${home.nodeID} ${this.volume}`);
+    const restore = commandIn(output, 'trash restore');
+    this.cluster.checks.volumes.giveUp(this.volume);
+    if (isOff) await this.switchOneOn(home);
+    await this.until('the name is free', () => !home.volumes.has(this.volume));
+    await this.pass(world.between(3_000, 20_000));
+    this.prune();
+    const removed = database.newest!;
+    const isDeployedFirst = world.oneIn(2);
+    if (isDeployedFirst) {
+      database.allowStart((found) => !contains(found, removed));
+      await deploy();
+      await this.pass(60_000, () => database.isServing);
+    }
+    await this.change(restore);
+    if (!isDeployedFirst) await deploy();
   }
 
   private async mountSomethingElse(): Promise<void> {
@@ -312,3 +350,7 @@ export function simulateOwner(world: World, seed: number) {
   const volume = seed % 3 === 0 ? directoryVolumeName(directory) : 'data';
   return new OwnerScenario(world, managers, volume).run();
 }
+
+/** The same owner also moves the volume to the trash, and brings it back. */
+export const simulateRemovingOwner = (world: World, seed: number) =>
+  new OwnerScenario(world, seed % 4 === 0 ? 3 : 1, 'data').run({ removesVolumes: true });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { VolumeChange, VolumeCopy } from '../../../../src/model/types.js';
-import { volumeNamesOf } from '../../../../src/model/volume/copies.js';
+import { isOldCopy, volumeNamesOf } from '../../../../src/model/volume/copies.js';
 import type { Commit, View } from '../../../../src/store/view.js';
 import { processClock } from '../../world.js';
 import type { Cluster } from '../cluster.js';
@@ -86,7 +86,7 @@ export class CopyRules {
     assert.ok(early_ms <= 0, `${what} has ${describe(content)}, and lacks a write from ${early_ms} ms before its time`);
   }
 
-  /** What replicas have gone on without is on its host still. With a view: the store lists it too, without an expiry. */
+  /** What replicas have gone on without is on its host still. With a view: the store lists it too. */
   checkKept(view?: View): void {
     this.kept = this.kept.filter(({ name, home, last }) => {
       const holders = [...home.volumes.copies].filter(([, { contents }]) => contents.get(name) === last);
@@ -95,8 +95,8 @@ export class CopyRules {
       assert.ok(holders.length > 0 || home.volumes.read(name) === last, `${home.name} has lost its former ${name}`);
       if (view?.get('Node', home.nodeID) === undefined) return true;
       const copies = holders.flatMap(([id]) => view.get('VolumeCopy', id) ?? []);
-      const isListed = copies.some(({ ExpiresAt, IsDiscarded }) => ExpiresAt === '' && !IsDiscarded);
-      assert.ok(isListed, `the former ${name} on ${home.name} is no copy that is kept until its owner removes it`);
+      const isListed = copies.some((copy) => isOldCopy(copy) && !copy.IsDiscarded);
+      assert.ok(isListed, `the former ${name} on ${home.name} is not in the trash`);
       return true;
     });
   }

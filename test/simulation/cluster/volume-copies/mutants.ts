@@ -28,7 +28,12 @@ export const copyMutants: readonly Mutant[] = [
     find: "lastStateOf(copy) === ''",
     replace: 'true',
   },
-  { name: 'outdated data that expires', file: endings, find: "replacesData(change) ? '' :", replace: "false ? '' :" },
+  {
+    name: 'outdated data that is not kept',
+    file: endings,
+    find: 'Histories, ExpiresAt,',
+    replace: 'Histories, ExpiresAt, IsDiscarded: true,',
+  },
   {
     name: 'a promotion that does not wait for the lease',
     seed: 6,

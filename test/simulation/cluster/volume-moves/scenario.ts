@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { trash_ms } from '../../../../src/model/trash.js';
 import type { World } from '../../world.js';
 import { MovingScenario, phases } from './moving-scenario.js';
 
@@ -15,7 +16,7 @@ class FaultsScenario extends MovingScenario {
     await this.thereAndBack();
     for (let count = 0; count < movesPerSeed; count++) await this.moveWithFault(seed * movesPerSeed + count);
     await this.plainDrain();
-    await this.passDay();
+    await this.passWeek();
     assert.equal(this.counts.done + this.counts.failed, movesPerSeed, 'not every move has ended');
     return { trace: this.cluster.trace.digest(), ...this.counts, starts: this.databases.starts };
   }
@@ -82,19 +83,19 @@ class FaultsScenario extends MovingScenario {
     assert.ok(this.holder === holder && this.view.count('VolumeChange') <= known, 'a plain drain has moved data');
   }
 
-  private async passDay(): Promise<void> {
+  private async passWeek(): Promise<void> {
     const copies = () => [...this.view.list('VolumeCopy')].filter(({ Purpose }) => Purpose === 'moved').length;
     const skip = async (time_ms: number) => {
       for (const { error } of this.cluster.hosts) error.wall_ms += time_ms;
       await this.setAvailability([this.holder], 'active'); // wakes the leader: timers do not follow the time of day
       await this.settle();
     };
-    this.story = 'a day';
+    this.story = 'a week';
     const kept = copies();
-    await skip(22 * hour_ms);
-    assert.ok(kept > 0 && copies() === kept, 'an old copy is removed before a day has passed');
-    await skip(2 * hour_ms);
-    assert.equal(copies(), 0, 'an old copy is left after a day');
+    await skip(trash_ms - 2 * hour_ms);
+    assert.ok(kept > 0 && copies() === kept, 'an old copy is removed before a week has passed');
+    await skip(3 * hour_ms);
+    assert.equal(copies(), 0, 'an old copy is left after a week');
   }
 }
 

@@ -30,6 +30,7 @@ export const expectedAccess: Record<RouteAccess, string> = {
     POST /shoal/volumes/{id}/move, POST /shoal/volumes/{id}/promote, POST /shoal/volume-moves/{id}/cancel, DELETE /shoal/volume-copies/{id},
     POST /shoal/volumes/{id}/backup, POST /shoal/volume-backups/{id}/cancel, POST /shoal/volume-snapshots, POST /shoal/volumes/{id}/restore,
     POST /shoal/backup-checks, GET /shoal/backup-checks/{id}, POST /shoal/volumes/{id}/verify,
+    DELETE /shoal/volumes/{id}, DELETE /shoal/stacks/{name}/volumes, DELETE /volumes/{name},
     POST /shoal/volumes/{id}/restore-in-place, POST /shoal/volumes/{id}/snapshot-files,
     POST /shoal/image-updates/check`,
   operatorsOfAll: `

@@ -37,6 +37,16 @@ export const volumeScenarios: Scenarios = {
     await call('POST /shoal/volumes/shop_data/promote', { Copy: 'standby3' });
   },
 
+  async 'removals of volumes'({ use }) {
+    const cluster = await new MovingCluster().start();
+    const call = use(cluster);
+    cluster.addVolume('node3', 'unused');
+    cluster.commit({ Action: 'observe', Node: { ID: 'n3', Status: { State: 'down' } } });
+    await call('DELETE /shoal/volumes/shop_data', undefined, { status: 409 });
+    await call('DELETE /shoal/volumes/unused?node=node3');
+    await call('DELETE /shoal/stacks/shop/volumes');
+  },
+
   async 'backups, checks and restores of volumes'({ use }) {
     const cluster = await new BackupCluster().start();
     const call = use(cluster);

@@ -35,7 +35,7 @@ describe('a service that is compared with the volumes of the nodes', () => {
     it('is refused, with volume, node, both settings and the remedies, and no secret', async () => {
       for (const node of ['node1', 'node3']) api.addVolume(node, 'shop_data', { Labels, Options: share('//old') });
       const refusal =
-        'the volume shop_data on node1, node3 has the driver local with device=//old o=username=web,password=******** type=cifs, but shop_db asks for the driver local with device=//new o=username=web,password=******** type=cifs. An existing volume keeps its options: give the volume another name, or first remove the services that use it and then, on each such node, the volume (docker volume rm shop_data)';
+        'the volume shop_data on node1, node3 has the driver local with device=//old o=username=web,password=******** type=cifs, but shop_db asks for the driver local with device=//new o=username=web,password=******** type=cifs. An existing volume keeps its options: give the volume another name, or first remove the services that use it and then the volume (shoal volume rm shop_data)';
       assert.deepEqual(await said(withOptions(share('//new'))), { refusal });
       assert.deepEqual(await said(withOptions(share('//old'))), {});
       assert.deepEqual(await said(withOptions(share('//new'))), { refusal });
@@ -157,17 +157,6 @@ describe('a service that is compared with the volumes of the nodes', () => {
       api.addVolume('node2', 'logs');
       spec.TaskTemplate.ContainerSpec.Mounts.push({ Type: 'volume', Target: '/logs', ...{ Source: 'logs' } });
       await warns(spec, /^the volume logs exists on node2, but shop_db has its other data on node1: .* an empty one$/);
-    });
-
-    it('is warned when it is scaled up after its volume was removed, until it has run again', async () => {
-      const scaled = (Replicas: number) => ({ ...withOptions(undefined), Mode: { Replicated: { Replicas } } });
-      await api.deploy(scaled(0));
-      const VolumeLocation = { ID: 'shop_data/shop_db.1', Volume: 'shop_data', ServiceName: 'shop_db', Slot: 1 };
-      api.backend.commit({ Operations: [{ Action: 'create', VolumeLocation }] });
-      assert.deepEqual(await said(scaled(0)), {});
-      await warns(scaled(1), /^the volume shop_data of shop_db.1 was removed or given up: new tasks get an empty one/);
-      api.addTask('shop_db', 'node1');
-      assert.deepEqual(await said(scaled(1)), {});
     });
 
     it('is warned if its volume was removed, and another node has one of the name', async () => {

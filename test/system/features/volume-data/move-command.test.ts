@@ -34,7 +34,7 @@ describe('shoal volume move', () => {
       'shop_data to node3: moved; shop_db.1: starting',
       'shop_data to node3: moved',
       'Moved shop_data to node3: 310MiB sent; shop_db paused for 2.5 s.',
-      `The old copy stays on node2 until TIME. To remove it now: shoal volume discard ${api.change.ID}-old`,
+      `The old copy is in the trash on node2 until TIME. To delete it now: shoal trash empty ${api.change.ID}-old`,
       '',
     ]);
   });
@@ -66,7 +66,7 @@ describe('shoal volume move', () => {
     const crash = () => api.observeTask('successor', { State: 'failed', Err: 'exit 3' });
     const { code, out, err } = await api.shoalWithSteps(move, [() => api.fill(), () => api.complete(), crash]);
     assert.deepEqual([code, err], [1, 'shop_db.1 has failed on node3: exit 3\n']);
-    assert.match(out, /The old copy stays on node2/);
+    assert.match(out, /The old copy is in the trash on node2/);
   });
 
   it('cancels at Ctrl-C', async () => {

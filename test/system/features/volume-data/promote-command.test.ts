@@ -19,6 +19,7 @@ describe('shoal volume promote', () => {
   const linesOf = (text: string) =>
     text
       .replace(/\d+ days/g, 'N days')
+      .replace(/until \S+Z/, 'until TIME')
       .replaceAll(api.change.ID, 'ID')
       .split('\n');
 
@@ -33,15 +34,15 @@ describe('shoal volume promote', () => {
       assert.match(text, /if node2 is only unreachable, shop_db may still run there/);
     assert.deepEqual(linesOf(out), [
       'shop_data will continue on node3, with the tasks of shop_db, from the copy of 2020-01-01T00:00:00Z, N days old.',
-      'Later writes will be missing. The previous data will be kept on node2 until you discard it.',
+      'Later writes will be missing. The previous data will go to the trash on node2.',
       'shop_data on node3: waiting',
       'shop_data on node3: putting the data in place',
       'shop_data on node3: promoted; shop_db.1: starting',
       'shop_data on node3: promoted',
       'Promoted the copy of shop_data on node3 as of 2020-01-01T00:00:00Z: at most N days of writes are lost, plus any later ones if an old task still runs.',
-      'The previous data is kept on node2.',
-      '  To roll back: shoal volume promote --copy ID-old shop_data',
-      '  To remove it: shoal volume discard ID-old',
+      'The previous data is in the trash on node2 until TIME.',
+      '  To roll back: shoal trash restore ID-old',
+      '  To delete it now: shoal trash empty ID-old',
       '',
     ]);
     const [{ Message, Command } = {}, ...others] = await api.problems();
@@ -98,7 +99,10 @@ describe('shoal volume promote', () => {
     api.commit(outdateStandby(api.copy('standby3')));
     api.setState('node1', 'down');
     assert.match((await api.shoal(promote)).err, /has no complete standby copy.*\n {2}standby3: outdated/);
-    assert.match((await api.shoal(`${promote} --copy standby3 --from node1 --dry-run`)).out, /would be kept on node1/);
+    assert.match(
+      (await api.shoal(`${promote} --copy standby3 --from node1 --dry-run`)).out,
+      /would go to the trash on node1/,
+    );
   });
 
   it('needs --from if the name is lost on several nodes', async () => {

@@ -79,15 +79,15 @@ describe('the command that a message about volumes suggests', () => {
 
   it('removes the old copy after a move', async () => {
     await cluster.deploy('');
-    await follow('volume move data node2', 'volume discard');
+    await follow('volume move data node2', 'trash empty');
     assert.deepEqual([copies().filter(({ NodeID }) => NodeID === 'node1'), places()], [[], ['node2']]);
   });
 
-  for (const [start, effect] of [
-    ['volume promote', 'goes back to'],
-    ['volume discard', 'removes'],
+  for (const [inStatus, inTrash, effect] of [
+    ['volume promote', 'trash restore', 'goes back to'],
+    ['volume discard', 'trash empty', 'removes'],
   ] as const) {
-    async function followForOldCopy(message: string): Promise<void> {
+    async function followForOldCopy(message: string, start: string = inStatus): Promise<void> {
       const [{ ID }, before] = [copies().find((copy) => copy.Purpose !== 'standby')!, cluster.served()];
       await cluster.run(commandIn(message, start));
       assert.deepEqual(cluster.served(), effect === 'removes' ? before : [ID]);
@@ -96,7 +96,7 @@ describe('the command that a message about volumes suggests', () => {
 
     it(`${effect} the data from before a restore`, async () => {
       await deployWithBackup();
-      await followForOldCopy(await outputOf('volume restore --force data'));
+      await followForOldCopy(await outputOf('volume restore --force data'), inTrash);
     });
 
     it(`${effect} the outdated data of a node that is back`, async () => {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { advanceChange } from '../../../../src/features/volume-data/changes/advance.js';
 import { tendCopy } from '../../../../src/features/volume-data/changes/old-copies.js';
 import { buildLabels } from '../../../../src/model/feature-level.js';
+import { trash_ms } from '../../../../src/model/trash.js';
 import type {
   ChangePhase,
   NodeState,
@@ -110,6 +111,17 @@ describe('the old copy of a volume', () => {
     assert.throws(() => commit(discard), /state of node b changed/);
   });
 
+  it('expires after a promotion only if the owner has asked for that', () => {
+    const expiries = [0, 60_000].map((MaxLossMilliseconds) => {
+      const promotion = move('installing', { Kind: 'promotion', MaxLossMilliseconds });
+      const objects = [node('a', 'down'), volume('a'), node('b', 'ready'), volume('b')];
+      const cluster = clusterWith(...objects, promotion, work('install', 'done'));
+      cluster.advance();
+      return cluster.store.get('VolumeCopy', 'move-old')!.ExpiresAt;
+    });
+    assert.deepEqual(expiries, [new Date(now + trash_ms).toISOString(), '']);
+  });
+
   it('does not take the volume of another replica for that of its heir', () => {
     const others = [node('a', 'ready'), oldCopy({ HeirNodeID: 'b' }), node('c', 'ready'), volume('c')];
     const isDiscardedWith = (...objects: OperationInit[]) => clusterWith(...others, ...objects).tend().IsDiscarded;
@@ -137,6 +149,6 @@ describe('the old copy of a project directory', () => {
         VolumeWork: { ID: 'old.set-aside', Status: { State: 'done', HadData: true } },
       },
     );
-    assert.equal(Date.parse(tend().ExpiresAt), now + 1_000);
+    assert.equal(Date.parse(tend().ExpiresAt), now + trash_ms);
   });
 });

@@ -33,30 +33,47 @@ describe('the volumes that are protected from pruning', () => {
     assert.deepEqual(protectedOn(cluster), ['data']);
   });
 
-  it('include those of a service that is scaled to 0 while it is idle', () => {
-    const cluster = clusterWith();
-    cluster.scale('db', 0);
-    cluster.commit([{ Action: 'update', Service: { ...cluster.service('db'), ScaleStatus: { State: 'idle' } } }]);
+  const endings: Record<string, (cluster: VolumeHarness) => void> = {
+    'is scaled to 0': (cluster) => cluster.scale('db', 0),
+    'is removed': (cluster) => cluster.removeService('db'),
+    'has started empty elsewhere': (cluster) => {
+      cluster.setNode('node1', { Availability: 'drain' });
+      cluster.settle();
+      cluster.startEmpty('db');
+    },
+  };
+  for (const [what, end] of Object.entries(endings)) {
+    it(`include those of a service that ${what}`, () => {
+      const cluster = clusterWith();
+      end(cluster);
+      assert.deepEqual(protectedOn(cluster), ['data']);
+    });
+  }
+
+  it('include those of a removed service that ignored where its volumes are', () => {
+    const cluster = clusterWith({ Labels: { 'shoal.volume.placement': 'ignore' } });
+    cluster.removeService('db');
     assert.deepEqual(protectedOn(cluster), ['data']);
   });
 
-  it('include none that the owner may want to remove', () => {
-    const actions: ((cluster: VolumeHarness) => void)[] = [
-      (cluster) => cluster.scale('db', 0),
-      (cluster) => cluster.removeService('db'),
-      (cluster) => {
-        cluster.setNode('node1', { Availability: 'drain' });
-        cluster.settle();
-        cluster.startEmpty('db');
-      },
-    ];
-    for (const act of actions) {
-      const cluster = clusterWith();
-      cluster.createVolume('node2', 'data');
-      assert.deepEqual(protectedOn(cluster, 'node2'), []);
-      act(cluster);
-      assert.deepEqual(protectedOn(cluster), []);
-    }
+  it('include those that a service or a stack has yet to use, but no others', () => {
+    const cluster = clusterWith();
+    cluster.create('later', 0, mounting([volumeMount('seed')]));
+    for (const name of ['seed', 'other']) cluster.createVolume('node2', name);
+    cluster.createVolume('node2', 'shop_files', { Labels: { 'com.docker.stack.namespace': 'shop' } });
+    assert.deepEqual(protectedOn(cluster, 'node2'), ['seed', 'shop_files']);
+  });
+
+  it('include one with a generated name that a service mounts, while its node does not report it', () => {
+    const name = 'a'.repeat(64);
+    const cluster = clusterWith();
+    cluster.create('old', 1, mounting([volumeMount(name)]));
+    cluster.settle();
+    const [nodeID = ''] = cluster.nodesOf('old');
+    cluster.scale('old', 0);
+    cluster.settle();
+    cluster.engine(nodeID).delete(name);
+    assert.ok(protectedOn(cluster, nodeID).includes(name));
   });
 
   it('include those of tasks with --volume-on-loss start-empty too', () => {

@@ -80,7 +80,7 @@ class DataCluster extends VolumeHarness {
   /** Those that are kept. */
   get copies(): string[] {
     return [...this.store.list('VolumeCopy')]
-      .filter(({ IsDiscarded, ExpiresAt }) => !IsDiscarded && ExpiresAt === '')
+      .filter(({ IsDiscarded }) => !IsDiscarded)
       .map(({ Purpose, NodeID }) => `${Purpose} on ${NodeID}`);
   }
 

@@ -1,0 +1,120 @@
+import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
+import { changesUnderWay } from '../../../manager/volumes/changes.js';
+import { hasOtherMountAt } from '../../../manager/volumes/implicit-mounts.js';
+import { copiesOfVolume } from '../../../manager/volumes/lost-data.js';
+import { currentData, type ReplicaData, volumeOfData, writeLocation } from '../../../manager/volumes/replica-data.js';
+import { isStandby, lastStateOf, standbysIn } from '../../../manager/volumes/standby.js';
+import { namedVolumesOf } from '../../../manager/volumes/task-volumes.js';
+import { removeVolume } from '../../../manager/volumes/volume-operations.js';
+import { isDesiredUp } from '../../../model/task/task-states.js';
+import { trashExpiryOf } from '../../../model/trash.js';
+import type { OperationInit, Task, Volume, VolumeCopy } from '../../../model/types.js';
+import { isInStackDirectory, parseAnonymousName } from '../../../model/volume/aliases.js';
+import { copyLabel, volumeNamesOf } from '../../../model/volume/copies.js';
+import { isPathWithin } from '../../../model/volume/directories.js';
+import { hostMountsOf } from '../../../model/volume/host-mounts.js';
+import { nameOfVolume } from '../../../model/volume/storage.js';
+import type { View } from '../../../store/view.js';
+import { liveTasksOf, mayRun } from '../changes/group.js';
+import { isOnReadyNode } from '../changes/old-copies.js';
+import { giveUp, retiredCopyOf } from '../mounts/retire-volumes.js';
+import type { MountPlan } from '../mounts/track-mounts.js';
+import { wordsOf } from '../move-words.js';
+
+// A removed volume becomes a copy, which its node sets aside as soon as it can. Until then no task with that name is placed there.
+
+/** The copy that has the volume's data under the volume's own name. */
+const copyInPlaceOf = (view: View, volume: Volume): VolumeCopy | undefined =>
+  [...view.list('VolumeCopy')].find(
+    (copy) => copy.IsInPlace && copy.NodeID === volume.NodeID && volumeNamesOf(copy).includes(nameOfVolume(volume)),
+  );
+
+const dataIn = (view: View, volume: Volume): ReplicaData[] =>
+  [...currentData(view).values()].filter((data) => volumeOfData(view, data) === volume);
+
+/** Why the volume cannot be removed. It completes a sentence that begins with the volume. */
+export function removalObstacle(view: View, volume: Volume): string | undefined {
+  const { Name, Driver, Labels, Alias, Anonymous } = volume.Description!;
+  if (Labels[copyLabel]) return `is part of a copy. To delete that: shoal volume discard ${Labels[copyLabel]}`;
+  if (Anonymous) return 'is an anonymous volume that is removed with its container';
+  if (Driver !== 'local') return `is managed by the plugin ${Driver}, so Shoal cannot keep it in the trash`;
+  if (Alias?.Directory && !isInStackDirectory(Alias)) return 'is a path of the host that Shoal did not create';
+  const change = changesUnderWay(view).find(
+    (one) => [one.FromNodeID, one.ToNodeID].includes(volume.NodeID) && volumeNamesOf(one).includes(Name),
+  );
+  if (change) return `is in use by a ${wordsOf(change).noun}`;
+  const [user] = usersOf(view, volume);
+  return user && `is in use by the service ${user.ServiceName}: remove that service or its mount first`;
+}
+
+/** The tasks that are to run with the volume, including those that wait for its node. */
+function usersOf(view: View, volume: Volume): Task[] {
+  const { Name, Alias } = volume.Description!;
+  const target = parseAnonymousName(Name)?.target;
+  const mountsIt = (task: Task) =>
+    Alias?.Directory
+      ? hostMountsOf(task.Spec).some(({ path }) => isPathWithin(path, Alias.Directory))
+      : namedVolumesOf(view, task).some(({ mount }) => mount.Source === Name) ||
+        Boolean(task.KeptVolumes?.Mounts.some(({ Source }) => Source === (Alias?.Volume || Name)));
+  const ofReplicas = dataIn(view, volume)
+    .flatMap(({ replica }) => liveTasksOf(view, { ServiceName: replica.serviceName, Slot: replica.slot, Sources: [] }))
+    .filter((task) => (target ? !hasOtherMountAt(task.Spec, target) : mountsIt({ ...task, NodeID: volume.NodeID })));
+  return [...[...view.tasksOfNode(volume.NodeID)].filter(mountsIt), ...ofReplicas].filter(
+    (task) => isDesiredUp(task) && mayRun(task) && view.get('Service', task.ServiceID),
+  );
+}
+
+/** `sizeOf`: in bytes; 0 if it is not known. `copyIDs`: of the copies that the volumes become. */
+export function planRemoval(
+  planning: MountPlan,
+  volumes: readonly Volume[],
+  sizeOf: (volume: Volume) => number,
+): { operations: OperationInit[]; copyIDs: Map<Volume, string> } {
+  const { view } = planning;
+  const [operations, copyIDs] = [retireCopies(planning, volumes), new Map<Volume, string>()];
+  for (const volume of volumes) {
+    // The index is above that of every task so far, so no task that has yet to end brings the location back.
+    operations.push(
+      ...dataIn(view, volume).map((data) => writeLocation(view, { ...data, nodeID: '', index: view.index })),
+    );
+    operations.push(volume.IsMissing ? removeVolume(volume) : giveUp(volume));
+    if (volume.IsMissing) continue;
+    const copy = {
+      ...retiredCopyOf(planning, volume, { ServiceName: volume.Owner?.ServiceName }),
+      Size: sizeOf(volume),
+    };
+    const known = copyInPlaceOf(view, volume);
+    copyIDs.set(volume, known?.ID ?? copy.ID!);
+    if (known === undefined) operations.push({ Action: 'create', VolumeCopy: copy });
+    // A held volume would go to the next service of its name.
+    else if (known.Retired?.IsHeld)
+      operations.push(updateIfUnchanged('VolumeCopy', { ...known, ...copy, ID: known.ID }));
+  }
+  return { operations, copyIDs };
+}
+
+/** The standby copies and old copies of removed data would otherwise stay for ever, as the last ones. */
+function retireCopies({ view, now }: MountPlan, removed: readonly Volume[]): OperationInit[] {
+  const heirs = new Map<VolumeCopy, Volume>();
+  for (const volume of removed.filter(({ IsGivenUp }) => !IsGivenUp)) {
+    const [{ NodeID }, name] = [volume, nameOfVolume(volume)];
+    const standbys = standbysIn(view).filter((one) => one.SourceNodeID === NodeID && volumeNamesOf(one).includes(name));
+    for (const copy of [...copiesOfVolume(view, NodeID, name), ...standbys]) heirs.set(copy, volume);
+  }
+  return [...heirs].flatMap(([copy, heir]) => {
+    const stays = (one: Volume | undefined) => one !== undefined && !one.IsGivenUp && !removed.includes(one);
+    if (copy.Retired || volumeNamesOf(copy).some((name) => stays(view.volumeOn(heir.NodeID, name)))) return [];
+    const isHeirAtHand = !heir.IsMissing && isOnReadyNode(view, heir);
+    if (isStandby(copy) && isHeirAtHand) return updateIfUnchanged('VolumeCopy', { ...copy, IsDiscarded: true });
+    return updateIfUnchanged('VolumeCopy', {
+      ...copy,
+      Purpose: 'replaced',
+      SourceNodeID: '',
+      HeirNodeID: heir.NodeID,
+      StateAt: lastStateOf(copy),
+      MayBeNewer: undefined,
+      ExpiresAt: trashExpiryOf(new Date(now).toISOString()),
+      Retired: { ServiceName: heir.Owner?.ServiceName },
+    });
+  });
+}

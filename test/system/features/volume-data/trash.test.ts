@@ -1,0 +1,215 @@
+import assert from 'node:assert/strict';
+import { protectedVolumes } from '../../../../src/features/volume-data/protection/protected-volumes.js';
+import { trash_ms } from '../../../../src/model/trash.js';
+import type { VolumeDescription } from '../../../../src/model/types.js';
+import { RecoveringCluster } from '../../../helpers/recovering-cluster.js';
+import { stackLabels } from '../../../helpers/reported-volumes.js';
+import { commandIn } from '../../../helpers/suggested-commands.js';
+
+describe('a volume that is removed', () => {
+  let cluster: RecoveringCluster;
+  beforeEach(async () => {
+    cluster = await new RecoveringCluster().start();
+    await cluster.addEmptyEngine();
+  });
+  afterEach(() => cluster.stop());
+
+  const create = (name: string, source: string, flags = '') =>
+    cluster.run(
+      `shoal service create -d --no-resolve-image --name ${name} --mount source=${source},target=/data ${flags} db:1`,
+    );
+  const createInShop = (name: string, source: string, flags = '') =>
+    create(name, source, `--label com.docker.stack.namespace=shop ${flags}`);
+  const trash = async (headers = {}) => {
+    const { Entries } = (await cluster.call('GET', '/shoal/trash', undefined, headers)).body;
+    return (Entries as Record<string, string>[])
+      .flatMap(({ Kind, Name, Node }) => (Kind === 'volume' ? `${Name} on ${Node}` : []))
+      .sort();
+  };
+  const refusalOf = async (line: string) => {
+    const { code, err } = await cluster.try(line);
+    assert.equal(code, 1);
+    return err;
+  };
+  const addVolume = (node: string, name: string, init: Partial<VolumeDescription> = {}) => {
+    cluster.nodes.createVolume(node, name, init);
+    cluster.settle();
+  };
+  const pass = (time_ms: number) => {
+    cluster.nodes.now += time_ms;
+    cluster.settle();
+  };
+  async function tokenOfShop() {
+    const { body } = await cluster.call('POST', '/shoal/tokens/create', { Name: 'ci', Role: 'operate', Stack: 'shop' });
+    return { Authorization: `Bearer ${body.Token}` };
+  }
+
+  it('stays while a task runs with it, or waits for its node', async () => {
+    await cluster.deploy('');
+    const refusal = /the volume data on node1 is in use by the service db/;
+    assert.match(await refusalOf('shoal volume rm data'), refusal);
+    cluster.crash();
+    assert.match(await refusalOf('shoal volume rm data'), refusal);
+    assert.match(await refusalOf('shoal volume rm db'), /volume db not found/);
+  });
+
+  it('frees its name although it has a backup, and comes back by the printed command', async () => {
+    await cluster.deploy('--volume-backup @daily --volume-backup-repository /backups --volume-backup-password key', []);
+    await cluster.run('shoal volume backup data');
+    await cluster.run('shoal service scale -d db=0');
+    const output = await cluster.run('shoal volume rm data');
+    assert.match(output, /^Moved volume data on node1 to the trash/);
+    assert.deepEqual(await trash(), ['data on node1']);
+    const { ID } = [...cluster.nodes.store.list('VolumeCopy')].find(({ Retired }) => Retired)!;
+    assert.ok(protectedVolumes(cluster.nodes.store).get('node1')!.Names.includes(`shoal-copy-${ID}-data`));
+    await cluster.run('shoal service scale -d db=1');
+    assert.deepEqual(cluster.served(), ['empty']);
+    assert.match(await cluster.run(commandIn(output)), /the present data on node1 goes to the trash/);
+    assert.deepEqual([cluster.served(), await trash()], [[ID], ['data on node1']]);
+  });
+
+  it('replaces the volume with which its service has started on another node', async () => {
+    await cluster.deploy('', ['node2']);
+    await cluster.run('shoal service rm db && shoal volume rm data');
+    await create('db', 'data', '--constraint node.id==node2');
+    await cluster.run('shoal service update -d --constraint-rm node.id==node2 db');
+    await cluster.run('shoal trash restore data');
+    assert.deepEqual([cluster.nodes.nodesOf('db'), await trash()], [['node1'], ['data on node2']]);
+  });
+
+  it('is protected from pruning again once it is restored', async () => {
+    await cluster.deploy('', []);
+    await cluster.run('shoal service rm db && shoal volume rm data');
+    await cluster.run('shoal trash restore data');
+    assert.deepEqual(protectedVolumes(cluster.nodes.store).get('node1')!.Names, ['data']);
+  });
+
+  it('is deleted after seven days, together with what a move has left of it', async () => {
+    await cluster.deploy('', ['node2']);
+    await cluster.run('shoal volume move data node2');
+    await cluster.run('shoal service rm db && shoal volume rm data');
+    pass(trash_ms - 600_000);
+    assert.deepEqual(new Set(await trash()), new Set(['data on node1', 'data on node2']));
+    pass(1_200_000);
+    assert.equal(cluster.nodes.store.count('VolumeCopy'), 0);
+  });
+
+  it('is set aside by a node that was down once it returns, and its seven days begin then', async () => {
+    await cluster.deploy('', ['node2']);
+    cluster.addStandby('node2');
+    cluster.crash();
+    assert.match(
+      await cluster.run('shoal service rm db && shoal volume rm data'),
+      /node1 is down, and moves data when/,
+    );
+    assert.deepEqual(await trash(), ['data on node1', 'data on node2']);
+    await create('db', 'data');
+    assert.deepEqual([cluster.nodes.nodesOf('db'), cluster.served()], [['node2'], ['empty']]);
+    pass(2 * trash_ms);
+    cluster.nodes.setNodeState('node1', 'ready');
+    cluster.settle();
+    pass(trash_ms - 600_000);
+    assert.deepEqual([cluster.nodes.engine('node1').has('data'), await trash()], [false, ['data on node1']]);
+  });
+
+  it('by a promotion that the owner has asked for expires too', async () => {
+    await cluster.deploy('', ['node2']);
+    cluster.addStandby('node2');
+    await cluster.run('shoal volume promote --copy standby data');
+    assert.deepEqual(await trash(), ['data on node1']);
+    pass(trash_ms);
+    assert.deepEqual(await trash(), []);
+  });
+
+  it('takes its standby copy along', async () => {
+    await cluster.deploy('', ['node2']);
+    cluster.addStandby('node2');
+    await cluster.run('shoal service rm db && shoal volume rm data');
+    await cluster.run('shoal trash empty data');
+    assert.equal(cluster.nodes.store.count('VolumeCopy'), 0);
+  });
+
+  it('makes room for a move, by the command that the refusal prints', async () => {
+    await cluster.deploy('', ['node2']);
+    addVolume('node2', 'data');
+    await cluster.run(commandIn(await refusalOf('shoal volume move --from node1 data node2')));
+    await cluster.run('shoal volume move data node2');
+    assert.deepEqual(cluster.nodes.nodesOf('db'), ['node2']);
+  });
+
+  it("goes to the trash from another node for Docker's clients too", async () => {
+    cluster.nodes.addNode('node2');
+    addVolume('node2', 'files');
+    assert.equal((await cluster.call('DELETE', '/volumes/files')).status, 204);
+    assert.deepEqual([cluster.nodes.engine('node2').has('files'), await trash()], [false, ['files on node2']]);
+    assert.equal((await cluster.call('DELETE', '/volumes/files')).body.message, 'nothing here');
+    await cluster.deploy('', []);
+    assert.equal((await cluster.call('DELETE', '/volumes/data')).status, 409);
+  });
+
+  it('is not deleted by emptying the trash if it may be the last copy of data in use', async () => {
+    await cluster.deploy('', ['node2']);
+    await cluster.run('shoal volume move data node2');
+    cluster.crash('node2');
+    const output = await cluster.run('shoal trash empty');
+    assert.ok((await trash()).includes('data on node1'));
+    await cluster.run(commandIn(/data on node1 stays.*/.exec(output)![0]));
+    assert.ok(!(await trash()).includes('data on node1'));
+  });
+
+  describe('with its stack', () => {
+    beforeEach(async () => {
+      cluster.nodes.addNode('node2');
+      await createInShop('shop_db', 'shop_data', '--mode global');
+    });
+
+    it('comes back with the stack, on each node that had one', async () => {
+      await cluster.run('shoal stack rm --volumes shop');
+      assert.deepEqual(await trash(), ['shop_data on node1', 'shop_data on node2']);
+      const ids = Array.from(cluster.nodes.store.list('VolumeCopy'), ({ ID }) => ID);
+      await cluster.run('shoal trash restore shop');
+      const found = cluster.nodes
+        .nodesOf('shop_db')
+        .map((id) => cluster.nodes.contents.get(cluster.nodes.engine(id).get('shop_data')!));
+      assert.deepEqual([found.sort(), await trash()], [ids.sort(), []]);
+    });
+
+    it('does not replace the volume of another replica when it is restored', async () => {
+      await cluster.run('shoal stack rm shop');
+      await cluster.run('shoal volume rm --node node2 shop_data');
+      await cluster.run('shoal trash restore shop_data');
+      const has = (id: string) => cluster.nodes.engine(id).has('shop_data');
+      assert.deepEqual([has('node1'), has('node2'), await trash()], [true, true, []]);
+    });
+
+    it('stays if the stack has only borrowed it, another service mounts it, or a plugin has its data', async () => {
+      addVolume('node1', 'lent');
+      addVolume('node1', 'shop_cloud', { Driver: 'rexray', Labels: stackLabels('shop') });
+      await createInShop('shop_web', 'lent');
+      await create('report', 'shop_data', '--replicas 0');
+      const output = await cluster.run('shoal stack rm --volumes shop');
+      assert.match(output, /lent on node1 was not created by its stack/);
+      assert.match(output, /shop_data on node2 is in use by the service report/);
+      assert.match(output, /shop_cloud on node1 is managed by the plugin rexray/);
+      assert.deepEqual(await trash(), []);
+    });
+
+    it("is all that the stack's token can remove, see and restore", async () => {
+      const token = await tokenOfShop();
+      for (const name of ['lent', 'foreign', 'gone']) addVolume('node1', name);
+      await createInShop('shop_web', 'lent');
+      await cluster.run('shoal stack rm shop && shoal volume rm gone');
+      const call = (method: string, path: string) => cluster.call(method, path, undefined, token);
+      assert.equal((await call('DELETE', '/shoal/volumes/foreign')).status, 404);
+      assert.equal((await call('DELETE', '/volumes/foreign')).status, 403);
+      assert.match((await call('DELETE', '/shoal/volumes/lent')).text, /was not created by its stack/);
+      assert.equal((await call('DELETE', '/shoal/stacks/shop/volumes')).status, 200);
+      assert.deepEqual(await trash(token), ['shop_data on node1', 'shop_data on node2']);
+      const [copy] = [...cluster.nodes.store.list('VolumeCopy')].filter(({ Stack }) => Stack === 'shop');
+      assert.equal((await call('POST', `/shoal/trash/${copy!.ID}/restore`)).status, 200);
+      cluster.settle();
+      assert.equal((await call('DELETE', '/shoal/trash')).status, 200);
+      assert.deepEqual(await trash(), ['gone on node1']);
+    });
+  });
+});
