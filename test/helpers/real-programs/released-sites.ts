@@ -71,10 +71,10 @@ export class ReleasedSite {
     return endedAt_ms - this.visits.find(({ body }) => body === this.release)!.sentAt_ms;
   }
 
-  /** Waits until the release has answered so many more requests. */
+  /** Waits until the release has answered so many more requests. A task that has left rotation may still be answering earlier ones. */
   async serves(release: string, requests = 10): Promise<void> {
-    const from = this.visits.length;
-    const count = () => this.visits.slice(from).filter(({ body }) => body === release).length;
+    const from_ms = Date.now();
+    const count = () => this.visits.filter(({ body, sentAt_ms }) => body === release && sentAt_ms >= from_ms).length;
     const problem = () => `${this.name} does not serve ${release}: ${JSON.stringify(this.visits.at(-1))}`;
     await eventually(async () => (count() >= requests ? undefined : problem()), 150_000);
   }
