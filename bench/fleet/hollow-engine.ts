@@ -99,6 +99,10 @@ export class HollowEngine implements Engine {
     this.emit({ id, labels: container.labels, kind: 'start' });
   }
 
+  async rename(): Promise<void> {
+    throw new Error('the services of the benchmark belong to no project');
+  }
+
   async setRestartPolicy(): Promise<void> {}
 
   async stop(id: string): Promise<void> {

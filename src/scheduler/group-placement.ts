@@ -104,7 +104,9 @@ export class GroupPlacement implements GroupState {
     const free: PlacementRequest[] = [];
     for (const request of this.#group.requests) {
       const only = this.#onlyNodes(request);
-      if (only !== undefined) this.#placeTask(request, this.#bestOf(only, request), placement);
+      const home = this.#homeNode(request, only);
+      if (home !== undefined) this.#placeTask(request, home, placement);
+      else if (only !== undefined) this.#placeTask(request, this.#bestOf(only, request), placement);
       else if (!this.#staysOnFullNode(request, placement)) free.push(request);
     }
     if (free.length === 0) return;
@@ -220,6 +222,13 @@ export class GroupPlacement implements GroupState {
   #preferredNode({ preferredNodeID = '' }: PlacementRequest): Candidate | undefined {
     const preferred = this.#nodePool.get(preferredNodeID);
     return preferred !== undefined && this.#nodeClass.has(preferred) ? preferred : undefined;
+  }
+
+  #homeNode(request: PlacementRequest, only: readonly Candidate[] | undefined): Candidate | undefined {
+    const isAvoided = (nodeID: string) => (this.#group.failures.get(nodeID) ?? 0) >= failuresUntilAvoided;
+    const home = this.#nodePool.get(request.findHomeNodeID?.(isAvoided) ?? '');
+    if (home === undefined || only?.includes(home) === false || !this.fits(home)) return undefined;
+    return this.#nodeClass.has(home) || home === this.#formerLowDiskNode(request) ? home : undefined;
   }
 
   /** The node on which the replica ran, if only its low disk keeps it out of the class. It may lack room. */

@@ -43,6 +43,8 @@ export interface PlacementRequest {
   preferredNodeID?: string;
   /** The node that has run the replica with this image. It takes the task even while it is low on disk, if no other node does. */
   findFormerNodeID?(): string | undefined;
+  /** The node that takes the task whenever it can, whatever the spread. `isAvoided`: tasks of the service fail there. */
+  findHomeNodeID?(isAvoided: (nodeID: string) => boolean): string | undefined;
   /** Its predecessor in the slot: if no other resources are free, the task takes over those of the predecessor. */
   replaces?: Task;
   /**

@@ -159,16 +159,17 @@ configs: {settings: {content: "on"}}
     const second = await together();
     assert.notEqual(second.id, first.id);
     const gate = await containerOf('vpn_gate');
+    const [[oldGate], [oldClient]] = [await runningOf(manager(), 'vpn_gate'), await runningOf(manager(), 'vpn_client')];
     await docker(gate.host, 'engine', 'kill', gate.id);
     await eventually(async () => {
       const [task] = await runningOf(manager(), 'vpn_gate');
-      const isBack = task !== undefined && task.Status.ContainerStatus?.ContainerID !== gate.id;
+      const isBack = task !== undefined && task.ID !== oldGate!.ID;
       return isBack ? undefined : 'the gate is not back';
     });
     await answers();
     // The new client answers before the manager hears that it runs.
-    await converged(manager(), 'vpn_client', 1, ({ Status }) => Status.ContainerStatus?.ContainerID !== second.id);
-    await together();
+    await converged(manager(), 'vpn_client', 1, ({ ID }) => ID !== oldClient!.ID);
+    assert.equal((await together()).id, second.id);
   });
 
   it('lets a health check use the name of its service, and another service its anonymous volumes', async () => {

@@ -74,10 +74,24 @@ export class LoggingNode {
     this.feature.add!(task);
   }
 
+  /** The task fails at `second`, and task `ID` goes on in its container. */
+  async reuse(id: string, second: number, ID: string): Promise<void> {
+    const { backend } = this.api;
+    const container = this.containers.get(id)!;
+    const [{ task: former, lines }, at] = [container, loggedAt(second)];
+    const ended = { ...former.Status!, State: 'failed' as const, Timestamp: at };
+    backend.commit({ Operations: [{ Action: 'observe', Task: { ID: former.ID, Status: ended } }] });
+    container.lines = lines.filter(([one]) => one < second);
+    await this.feature.beforeReuse!({ id, labels: containerLabels(former) });
+    backend.addTask({ ...former, ID, ReusedContainerID: id, Status: { ...former.Status, ReusedAt: at } });
+    Object.assign(container, { task: backend.view.get('Task', ID)!, lines });
+    this.feature.add!(container.task);
+  }
+
   /** Ends the task and removes its container. */
   async end(id: string, State: TaskState = 'shutdown'): Promise<void> {
     const { task } = this.containers.get(id)!;
-    this.feature.recordStatus!(id, { ...task.Status!, State });
+    this.feature.recordStatus!(task.ID, { ...task.Status!, State });
     await this.feature.salvage!({ id, labels: containerLabels(task) });
     this.containers.delete(id);
   }
@@ -94,7 +108,7 @@ export class LoggingNode {
     const { task } = this.containers.get(id) ?? {};
     if (task === undefined) throw new ShoalError('not-found', 'No such container');
     const Config = { Labels: containerLabels(task), Tty: task.Spec?.ContainerSpec?.TTY };
-    return { Created: loggedAt(0), State: { Status: 'exited', FinishedAt: loggedAt(600) }, Config };
+    return { Name: id, Created: loggedAt(0), State: { Status: 'exited', FinishedAt: loggedAt(600) }, Config };
   }
 
   async #startEngine(): Promise<string> {
@@ -107,6 +121,7 @@ export class LoggingNode {
         const details = query.get('details') === '1' ? ' ' : '';
         const payload = Buffer.from(`${loggedAt(second).replace('Z', '000000Z')} ${details}${text}`);
         if (Date.parse(loggedAt(second)) / 1000 < Number(query.get('since'))) return;
+        if (Date.parse(loggedAt(second)) / 1000 > (Number(query.get('until')) || Infinity)) return;
         response.write(container.task.Spec?.ContainerSpec?.TTY ? payload : encodeLogFrame(stdoutStream, payload));
       };
       container.lines.slice(-Number(query.get('tail'))).forEach(write);

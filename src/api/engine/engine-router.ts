@@ -73,7 +73,7 @@ export class EngineRouter {
   readonly local: EngineConnections;
   private readonly remote = new Map<string, EngineConnections>();
   private readonly nodeOfExec = new Map<string, string>();
-  /** As reported by nodes. If two tasks claim the same container, one report is false, so requests for that id are routed to neither. */
+  /** As reported by nodes. If tasks of two nodes claim the same container, one report is false, so requests for that id are routed to neither. */
   private readonly tasksOfContainer = new Map<string, string | Set<string>>(); // a set where there are several
   private readonly nodeOfTask = new Map<string, string>();
   private manager: ManagerBackend | undefined;
@@ -217,7 +217,8 @@ export class EngineRouter {
         if (container.startsWith(reference)) for (const task of claimingTasks(claims)) tasks.add(task);
       }
     }
-    return tasks.size === 1 ? [...tasks][0] : undefined;
+    const nodes = new Set([...tasks].map((task) => this.nodeOfTask.get(task)));
+    return nodes.size === 1 ? [...tasks][0] : undefined;
   }
 
   private updateIndex(commit: Commit): void {

@@ -16,6 +16,7 @@ export async function recordDockerExec(
 ): Promise<void> {
   const onNode = api.backend.manager()?.view.tasksOfNode(engine.nodeID || api.backend.local().nodeID) ?? [];
   const tasks = [...onNode].filter((task) => !isNetworkAttachment(task));
+  tasks.sort((a, b) => b.CreatedIndex - a.CreatedIndex); // a reused container is the newest task's
   if (tasks.length === 0) return;
   const find = (name = '') =>
     tasks.find(

@@ -6,6 +6,7 @@ import type { LogBatches, LogMessage } from '../../model/encoding/log-parser.js'
 import { codeOf, ShoalError } from '../../model/errors.js';
 import { isFinal } from '../../model/task/task-states.js';
 import type { LogSelection, Node, Task } from '../../model/types.js';
+import type { View } from '../../store/view.js';
 import { needsSearch, readContainerLog } from '../../worker/logs/container-log.js';
 import type { ManagerBackend } from '../backend.js';
 import { openRequest, waitForResponse } from '../engine/engine-request.js';
@@ -55,14 +56,16 @@ export class TaskLog {
       yield batch.filter((one) => one.stream === errorStream || isNew(one));
   }
 
-  async *#read({ ID, ServiceID, Spec, Status }: Task, node: Node, Selection: LogSelection): LogBatches {
+  async *#read(task: Task, node: Node, Selection: LogSelection): LogBatches {
+    const { ID, ServiceID, Spec, Status } = task;
     const { nodes, view } = this.manager;
     const { signal } = this.output;
     const Container = { ID: Status?.ContainerStatus?.ContainerID ?? '', TTY: Spec?.ContainerSpec?.TTY === true };
     const engine = (path: string) => this.#get(node, path);
     try {
-      if (!needsSearch(Selection)) yield* readContainerLog(engine, Container, Selection);
-      else yield* readNodeLog(nodes, node, { Selection, Container }, signal);
+      const own = ownPart(view, task, Selection);
+      if (!needsSearch(own)) yield* readContainerLog(engine, Container, own);
+      else yield* readNodeLog(nodes, node, { Selection: own, Container }, signal);
     } catch (thrown) {
       if (codeOf(thrown) !== 'not-found') throw thrown;
       if (archivesTaskLogs(view.cluster()))
@@ -101,4 +104,18 @@ export class TaskLog {
       { stream: stderrStream, timestamp: timestamp(this.clock).replace('Z', '000000Z'), details: '', line: text },
     ];
   }
+}
+
+/** Narrows a selection to the task's part of the log of a container that other tasks have used too. */
+function ownPart(view: View, { ServiceID, CreatedIndex, Status }: Task, selection: LogSelection): LogSelection {
+  const unixTime = (time_ms: number) => (time_ms / 1000).toFixed(3);
+  const part = { ...selection };
+  const began_ms = Date.parse(Status?.ReusedAt ?? '');
+  if (began_ms > Number(part.Since) * 1000) part.Since = unixTime(began_ms);
+  const reusesIt = (other: Task) =>
+    other.CreatedIndex > CreatedIndex && other.ReusedContainerID === Status?.ContainerStatus?.ContainerID;
+  if (!isFinal(Status?.State ?? '') || ![...view.tasksOfService(ServiceID)].some(reusesIt)) return part;
+  const ended_ms = Date.parse(Status!.Timestamp) + 1; // timestamps of statuses are rounded down
+  if (ended_ms < (Number(part.Until) || Number.POSITIVE_INFINITY) * 1000) part.Until = unixTime(ended_ms);
+  return { ...part, Follow: false };
 }

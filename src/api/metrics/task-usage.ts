@@ -1,5 +1,5 @@
 import { Limiter } from '../../model/async/limiter.js';
-import { labelNames } from '../../worker/container/labels.js';
+import { currentLabels, labelNames } from '../../worker/container/labels.js';
 import { type TaskUsage, usageOfContainer } from '../../worker/usage/cgroup-usage.js';
 import { usageFromStats } from '../../worker/usage/engine-stats.js';
 import { getJSON } from '../engine/engine-request.js';
@@ -13,6 +13,7 @@ const requests_max = 8;
 
 interface ListedContainer {
   Id: string;
+  Names?: string[];
   Labels?: Readonly<Record<string, string>>;
 }
 
@@ -41,10 +42,12 @@ export class TaskUsageReader {
     const running = new Set(containers.map(({ Id }) => Id));
     for (const id of this.pids.keys()) if (!running.has(id)) this.pids.delete(id);
     const limiter = new Limiter(requests_max);
-    const add = async ({ Id, Labels = {} }: ListedContainer) => {
+    const add = async ({ Id, Names, Labels = {} }: ListedContainer) => {
       const usage = await this.usageOf(Id, query);
       if (usage === undefined) return;
-      const names = { service: Labels[labelNames.serviceName] ?? '', task: Labels[labelNames.taskName] ?? '' };
+      const taskID = currentLabels(Labels, Names)[labelNames.taskID];
+      const task = (Labels[labelNames.taskName] ?? '').replace(/[^.]*$/, (creatorID) => taskID ?? creatorID);
+      const names = { service: Labels[labelNames.serviceName] ?? '', task };
       scrape.add('shoal_task_cpu_seconds_total', usage.cpu_seconds, names);
       scrape.add('shoal_task_memory_bytes', usage.memory_bytes, names);
     };

@@ -2,7 +2,7 @@ import type { Clock } from '../../model/async/clock.js';
 import { pause } from '../../model/async/pause.js';
 import { messageOf } from '../../model/errors.js';
 import { copierLabel } from '../../model/volume/copies.js';
-import { labelNames } from '../../worker/container/labels.js';
+import { currentLabels, labelNames } from '../../worker/container/labels.js';
 import { type Connect, getJSON } from '../engine/engine-request.js';
 
 // What only a node's engine knows of its volumes, as it changes too often to be replicated.
@@ -77,7 +77,7 @@ function containerOf({ Id = '', Names, Labels, Mounts }: ListedContainer): Engin
   // Names with a second slash are those of links.
   const name = Names?.find((one) => one.lastIndexOf('/') === 0)?.slice(1) ?? Id;
   const volumes = (Mounts ?? []).flatMap(({ Type, Name }) => (Type === 'volume' && Name) || []);
-  return { name, taskID: Labels?.[labelNames.taskID] ?? '', volumes };
+  return { name, taskID: currentLabels(Labels, Names)[labelNames.taskID] ?? '', volumes };
 }
 
 function sizesOf({ Volumes }: DiskUsage): ReadonlyMap<string, number> {

@@ -67,10 +67,10 @@ export class PathReporter implements NodeFeature {
     if (this.#tasks.has(taskID)) this.#timer.callWithin(isFinal(State) ? delay_ms.afterEnd : delay_ms.afterStart);
   }
 
-  /** Rejects the task where the engine would not: it takes an empty mount point, and creates what it is to label for SELinux. */
-  async admitsCreation({ ExpectedPaths, Spec }: Task, signal: AbortSignal): Promise<boolean> {
-    const isRelabelled = () => relabelledMounts(Spec!.ContainerSpec!.OptionLabels).size > 0;
-    const expected = ExpectedPaths?.Paths.filter((one) => one.Kind === 'shared' || one.IsMountPoint || isRelabelled());
+  /** Rejects the task where the engine would not: it takes an empty mount point, and creates what it is to label for SELinux, or what a reused container has created before. */
+  async admitsCreation({ ExpectedPaths, Spec, ReusedContainerID }: Task, signal: AbortSignal): Promise<boolean> {
+    const isCreated = () => ReusedContainerID || relabelledMounts(Spec!.ContainerSpec!.OptionLabels).size > 0;
+    const expected = ExpectedPaths?.Paths.filter((one) => one.Kind === 'shared' || one.IsMountPoint || isCreated());
     if (!expected?.length) return true;
     const found = await new Promise<readonly HostPath[]>((resolve) => {
       signal.addEventListener('abort', () => resolve([]), { once: true });

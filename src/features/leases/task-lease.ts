@@ -4,6 +4,7 @@ import { type Explanation, explained, reason } from '../../model/reasons/reasons
 import { stopGracePeriod_ms } from '../../model/task/stop-grace-period.js';
 import { isFinal } from '../../model/task/task-states.js';
 import type { LeaseVerdict, Task } from '../../model/types.js';
+import { creatorOf } from '../../worker/container/labels.js';
 import type { Container } from '../../worker/engine/container.js';
 import { interruption } from '../../worker/tasks/task-end.js';
 import { stopMargin_ms } from './terms.js';
@@ -45,6 +46,8 @@ export class TaskLease {
   /** Of the request that was last granted; before that, of the first one. */
   #askedAt_ms = Number.NEGATIVE_INFINITY;
   #container: Pick<Container, 'id' | 'started'> | undefined;
+  /** Of a reused container: the task whose permit it mounts. */
+  #creatorID: string | undefined;
   #holder: Explanation | undefined;
   /** Why the task cannot go on. */
   #objection: Explanation | undefined;
@@ -66,6 +69,7 @@ export class TaskLease {
   /** Notes the task's container. Returns why the task cannot go on, if so. */
   review(container: Container): Explanation | undefined {
     this.#container = container;
+    this.#creatorID = container.id === this.task.ReusedContainerID ? creatorOf(container) : undefined;
     if (this.#objection !== undefined || this.phase === 'over') return this.#objection;
     const isRunning = container.phase === 'running';
     // The daemon before has ended the lease and removed its guard, but could not report that, as without a quorum.
@@ -107,6 +111,8 @@ export class TaskLease {
 
   /** Whether the container may start now. It may be another one than when the lease was granted. */
   admitsStart(): boolean {
+    // Before the look at the clock: a stall in between must not bring back a permit that the watchdog has removed.
+    if (this.phase === 'held' && this.#creatorID) this.watchdog.permit(this.task.ID, this.#creatorID);
     if (this.phase !== 'held' || this.#hasRunOut) return false;
     this.#guardUntil(this.#deadline_ms);
     return true;

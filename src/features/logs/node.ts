@@ -13,7 +13,8 @@ export const startNodeLogs: StartNodeFeature = ({ host, clock }) => {
     add: (task) => archiver.add(task),
     remove: (taskID) => archiver.remove(taskID),
     recordStatus: (taskID, status) => archiver.recordStatus(taskID, status),
-    salvage: (container) => archiver.beforeRemoval(container),
+    salvage: (container) => archiver.copyRest(container),
+    beforeReuse: (container) => archiver.copyRest(container),
     receive({ Assignments }) {
       if (Assignments) archiver.isEnabled = Assignments.ArchivesLogs === true;
     },

@@ -6,12 +6,12 @@ import type { LogBatches, LogMessage } from '../../model/encoding/log-parser.js'
 import { codeOf, messageOf } from '../../model/errors.js';
 import { isFinal } from '../../model/task/task-states.js';
 import type { Task, TaskStatus } from '../../model/types.js';
-import { labelNames, oneOffLabel } from '../../worker/container/labels.js';
+import { currentLabels, labelNames, oneOffLabel } from '../../worker/container/labels.js';
 import type { ContainerSummary } from '../../worker/engine/container.js';
 import type { EngineAccess } from '../../worker/engine/engine-requests.js';
 import { joinLongLines, localEngineGet, readContainerLog } from '../../worker/logs/container-log.js';
 import { archivedSizeOf, type LogArchive, logSegment_bytes } from '../../worker/logs/log-archive.js';
-import { wholeLog } from '../../worker/logs/log-search.js';
+import { unixTimeOf, wholeLog } from '../../worker/logs/log-search.js';
 import type { LogOrigin } from '../../worker/logs/retention.js';
 import { stackKeyOf } from '../../worker/logs/stack-key.js';
 
@@ -61,7 +61,7 @@ export class TaskArchiver {
   }
 
   /** Copies what is missing: the task may have ended under an earlier daemon, or while the engine was down. */
-  async beforeRemoval({ id, labels }: Pick<ContainerSummary, 'id' | 'labels'>): Promise<void> {
+  async copyRest({ id, labels }: Pick<ContainerSummary, 'id' | 'labels'>): Promise<void> {
     const taskID = labels[labelNames.taskID] ?? '';
     if (await this.#copies.get(taskID)?.done.catch(() => false)) return;
     this.#copies.delete(taskID);
@@ -82,11 +82,11 @@ export class TaskArchiver {
   }
 
   #copyOnce(taskID: string, serviceID: string, containerID: string): Promise<boolean> {
-    const start = () => ({ serviceID, done: this.#limiter.run(() => this.#copy(containerID)) });
+    const start = () => ({ serviceID, done: this.#limiter.run(() => this.#copy(taskID, containerID)) });
     return this.#copies.getOrInsertComputed(taskID, start).done;
   }
 
-  async #copy(ID: string): Promise<boolean> {
+  async #copy(taskID: string, ID: string): Promise<boolean> {
     if (!this.isEnabled) return false;
     const { engine, clock } = this;
     const abort = new AbortController();
@@ -100,9 +100,14 @@ export class TaskArchiver {
       );
       const { State, Config } = container;
       if (['created', 'removing', 'dead'].includes(State.Status) || Config.Labels[oneOffLabel]) return true;
+      // The part of a task whose container has passed to the next one was copied then.
+      if (currentLabels(Config.Labels, [container.Name])[labelNames.taskID] !== taskID) return true;
       const get = localEngineGet(engine.socketPath(), clock, abort.signal);
-      const log = readContainerLog(get, { ID, TTY: Config.Tty }, { ...wholeLog, Tail: String(lines_max) });
-      return (await this.#store(this.#originOf(container), joinLongLines(log))) && !State.Running;
+      const reusedAt = this.#tasks.get(taskID)?.Status?.ReusedAt;
+      const Since = reusedAt ? unixTimeOf(reusedAt) : wholeLog.Since;
+      const log = readContainerLog(get, { ID, TTY: Config.Tty }, { ...wholeLog, Since, Tail: String(lines_max) });
+      const followsSlot = !reusedAt && Config.Labels[labelNames.taskID] !== taskID;
+      return (await this.#store(this.#originOf(taskID, container), joinLongLines(log), followsSlot)) && !State.Running;
     } catch (error) {
       if (codeOf(error) === 'not-found' || codeOf(error) === 'not-supported') return true;
       throw error;
@@ -113,13 +118,12 @@ export class TaskArchiver {
     }
   }
 
-  #originOf({ Config: { Labels }, State, Created }: Docker.ContainerInspectInfo): LogOrigin {
-    const taskID = Labels[labelNames.taskID] ?? '';
+  #originOf(taskID: string, { Config: { Labels }, State, Created }: Docker.ContainerInspectInfo): LogOrigin {
     const { Status, JobIteration } = this.#tasks.get(taskID) ?? {};
     const hasCrashed = Status?.State === 'failed' || (Status?.State === 'complete' && !JobIteration);
     const ended_ms = Date.parse(State.FinishedAt) > 0 ? Date.parse(State.FinishedAt) : this.clock.now();
     return {
-      pool: hasCrashed && ended_ms - Date.parse(Created) < stableAfter_ms ? 'crashes' : 'tasks',
+      pool: hasCrashed && ended_ms - Date.parse(Status?.ReusedAt ?? Created) < stableAfter_ms ? 'crashes' : 'tasks',
       serviceID: Labels[labelNames.serviceID] ?? '',
       stackKey: this.#stackKeyOf(taskID),
       taskID,
@@ -133,9 +137,11 @@ export class TaskArchiver {
     return task && stackKeyOf(task.ServiceName, task.ServiceLabels);
   }
 
-  /** Continues after the last line of an earlier copy. */
-  async #store(origin: LogOrigin, log: LogBatches): Promise<boolean> {
-    const earlier = await this.archive.list(({ taskID }) => taskID === origin.taskID);
+  /** Continues after the last line of an earlier copy. `followsSlot`: of any task in the slot, since it is not known when this one got the container. */
+  async #store(origin: LogOrigin, log: LogBatches, followsSlot: boolean): Promise<boolean> {
+    const earlier = await this.archive.list(({ taskID, serviceID, slot }) =>
+      followsSlot ? serviceID === origin.serviceID && slot === origin.slot : taskID === origin.taskID,
+    );
     const last = earlier.sort((a, b) => a.last_ms - b.last_ms).at(-1);
     const copiedUntil = (last && (await this.archive.read(last)).at(-1)?.timestamp) ?? '';
     for await (const messages of inSegments(log, copiedUntil)) {

@@ -15,6 +15,7 @@ import { adoptTasks } from './restarts/adopt-tasks.js';
 import { releaseReadyTasks } from './restarts/release-tasks.js';
 import { replaceTasks, stopRedundantTasks } from './restarts/replace-tasks.js';
 import { isNeededForRestartCount } from './restarts/restart-counts.js';
+import { isNeededForReuse } from './restarts/reuse-container.js';
 import { awaitsItsNode } from './restarts/spare-tasks.js';
 import { ServiceReconciler } from './service-reconciler.js';
 import { fillEligibleNodes } from './slots/global.js';
@@ -100,6 +101,7 @@ function reconcileTasks(reconciler: ServiceReconciler): ServiceReconciler | unde
       (task) =>
         (updating && isUpdateTask(reconciler, task)) ||
         isNeededForRestartCount(reconciler, slot, task) ||
+        isNeededForReuse(reconciler, slot, task) ||
         awaitsItsNode(slot, task) ||
         context.silenced.mayBeSilenced(task),
     );

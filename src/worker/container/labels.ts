@@ -1,7 +1,8 @@
 import { hash } from 'node:crypto';
 import { memoized } from '../../model/collections.js';
+import { isID } from '../../model/ids.js';
 import { httpTargetsOf } from '../../model/service/http-backends.js';
-import { containerName } from '../../model/task/task-names.js';
+import { containerName, taskIDInName } from '../../model/task/task-names.js';
 import type { Task, TaskSpec } from '../../model/types.js';
 
 /** Labels of a task's container: Docker's and ours. The agent recognises its containers by them. */
@@ -39,6 +40,24 @@ export function containerLabels(task: Task): Record<string, string> {
     ...(task.Http && { [httpPortsLabel]: httpTargetsOf(task).join() }),
   };
 }
+
+type Labels = Readonly<Record<string, string>>;
+
+/**
+ * A container's labels, with the ID of the task that has it now. Labels name the task that created it, and a task that reuses it can change only its name.
+ * `names`: as the engine lists them, with those of links.
+ */
+export function currentLabels(labels: Labels | null | undefined, names: readonly string[] | null | undefined): Labels {
+  const firstName = labels?.[labelNames.taskName];
+  if (!labels || firstName === undefined) return labels ?? {};
+  const slot = firstName.slice(0, firstName.lastIndexOf('.') + 1);
+  const name = names?.map((one) => one.replace(/^\//, '')).find((one) => one.startsWith(slot));
+  const taskID = name?.slice(slot.length) ?? '';
+  return name !== firstName && isID(taskID) ? { ...labels, [labelNames.taskID]: taskID } : labels;
+}
+
+/** The task that created the container, whose ID is in the paths that the container mounts. */
+export const creatorOf = ({ labels }: { labels: Labels }): string => taskIDInName(labels[labelNames.taskName] ?? '');
 
 /**
  * Hash of the parts of a spec that shape its container. Fields are sorted and empty ones omitted, so that new fields of the model do not

@@ -21,9 +21,10 @@ export async function readContainerEvidence(
   docker: Pick<Docker, 'getContainer' | 'getImage' | 'modem'>,
   id: string,
   abortSignal: AbortSignal,
+  since_ms = 0,
 ): Promise<ContainerEvidence> {
   // The log comes first: the engine may learn of a lack of memory just after the exit.
-  const log = await readLogTail(docker.modem, id, abortSignal).catch(() => Buffer.alloc(0));
+  const log = await readLogTail(docker.modem, id, since_ms, abortSignal).catch(() => Buffer.alloc(0));
   const { State, Config, Image } = await docker.getContainer(id).inspect({ abortSignal });
   const image = await docker
     .getImage(Image)
@@ -43,8 +44,13 @@ const withoutCutWord = (output: string) =>
   Buffer.byteLength(output) > 4096 ? output.replace(/(?<!\S)\S*$/, '…') : output;
 
 /** As a stream, because dockerode would parse a log that looks like JSON. An engine splits lines at 16 KiB, which limits the size. */
-async function readLogTail(modem: Docker['modem'], id: string, abortSignal: AbortSignal): Promise<Buffer> {
-  const options = { stdout: true, stderr: true, tail: outputLines_max };
+async function readLogTail(
+  modem: Docker['modem'],
+  id: string,
+  since_ms: number,
+  abortSignal: AbortSignal,
+): Promise<Buffer> {
+  const options = { stdout: true, stderr: true, tail: outputLines_max, since: (since_ms / 1000).toFixed(3) };
   const request = { method: 'GET', path: `/containers/${id}/logs?`, options, isStream: true, abortSignal };
   return buffer(await dialEngine<NodeJS.ReadableStream>(modem, request));
 }

@@ -149,6 +149,12 @@ export class DockerEngine implements Engine {
       .catch(ignoreStatuses(304, 404));
   }
 
+  async rename(id: string, name: string): Promise<void> {
+    await this.requests.run('a container rename request', changeTimeout_ms, (abortSignal) =>
+      this.docker.getContainer(id).rename({ name, abortSignal }),
+    );
+  }
+
   async setRestartPolicy(id: string, Name: string, MaximumRetryCount: number): Promise<void> {
     await this.requests.run('a container update request', changeTimeout_ms, (abortSignal) =>
       this.docker
@@ -199,9 +205,9 @@ export class DockerEngine implements Engine {
     );
   }
 
-  evidenceOf(id: string): Promise<ContainerEvidence> {
+  evidenceOf(id: string, since_ms = 0): Promise<ContainerEvidence> {
     return this.requests.run('a request for a log', readTimeout_ms, (abortSignal) =>
-      readContainerEvidence(this.docker, id, abortSignal),
+      readContainerEvidence(this.docker, id, abortSignal, since_ms),
     );
   }
 

@@ -2,6 +2,7 @@ import type Docker from 'dockerode';
 import { complete } from '../../model/encoding/codec.js';
 import type { GenericResource } from '../../model/types.js';
 import { cleanPath } from '../../model/volume/directories.js';
+import { currentLabels } from '../container/labels.js';
 import type {
   Container,
   ContainerEvent,
@@ -96,7 +97,7 @@ export function parseContainerSummary(answer: Docker.ContainerInfo): ListedConta
   return {
     id: answer.Id,
     name: (answer.Names?.[0] ?? '').replace(/^\//, ''),
-    labels: answer.Labels ?? {},
+    labels: currentLabels(answer.Labels, answer.Names),
     phase: phases[answer.State] ?? 'exited',
     health: healthIn(answer.Status ?? ''),
     image: answer.Image ?? '',
@@ -128,7 +129,7 @@ export function parseContainer(answer: Docker.ContainerInspectInfo): Container {
   return {
     id: answer.Id,
     name: (answer.Name ?? '').replace(/^\//, ''),
-    labels: answer.Config?.Labels ?? {},
+    labels: currentLabels(answer.Config?.Labels, [answer.Name ?? '']),
     hostname: answer.Config?.Hostname ?? '',
     ...(answer.Image && { imageID: answer.Image }),
     phase,
@@ -202,7 +203,8 @@ export function parseContainerEvent(line: unknown): ContainerEvent | undefined {
   }> | null;
   const id = event?.Actor?.ID;
   if (event?.Type !== 'container' || typeof event.Action !== 'string' || typeof id !== 'string') return undefined;
-  const labels = (event.Actor?.Attributes ?? {}) as Record<string, string>;
+  const attributes = (event.Actor?.Attributes ?? {}) as Record<string, string>;
+  const labels = currentLabels(attributes, [attributes.name ?? '']);
   const [action, detail] = event.Action.split(':', 2).map((part) => part.trim());
   switch (action) {
     case 'start':

@@ -1,6 +1,7 @@
 import { watch } from 'node:fs';
 import type Docker from 'dockerode';
 import type { VolumeContents, VolumeDescription } from '../../model/types.js';
+import { currentLabels } from '../container/labels.js';
 import type { EngineVolumes, EventStream, MountedVolume, MountingContainer, VolumeEvent } from './engine.js';
 import {
   type EngineEvent,
@@ -80,14 +81,14 @@ export class DockerVolumes implements EngineVolumes {
     const filters = JSON.stringify({ label: labelFilter(labels) });
     return this.requests.run('a list', timeout_ms, async (abortSignal) => {
       const containers = await this.docker.listContainers({ all: true, filters, abortSignal });
-      return containers.flatMap(({ Id, ImageID, State, Mounts, Labels }) =>
+      return containers.flatMap(({ Id, ImageID, State, Mounts, Labels, Names }) =>
         (Mounts ?? [])
           .filter(({ Type }) => Type === 'volume')
           .map(({ Name = '', Destination, RW }) => ({
             name: Name,
             target: Destination,
             isReadOnly: !RW,
-            labels: Labels ?? {},
+            labels: currentLabels(Labels, Names),
             container: {
               id: Id,
               imageID: ImageID,

@@ -48,6 +48,8 @@ export interface Engine extends EngineNetworks {
    * Succeeds if it is stopped or does not exist.
    */
   stop(id: string, grace_ms: number): Promise<void>;
+  /** Throws `not-found` if the container does not exist, `name-conflict` if the name is taken. */
+  rename(id: string, name: string): Promise<void>;
   /** As `docker update --restart`. Throws `not-found` if the container does not exist. */
   setRestartPolicy(id: string, name: string, retries_max: number): Promise<void>;
   /**
@@ -61,9 +63,9 @@ export interface Engine extends EngineNetworks {
   inspect(id: string): Promise<Container | undefined>;
   /** How a container has ended, also one that was removed since. Throws `unavailable` while the engine shuts down, as other calls may not. */
   endOf(id: string): Promise<ContainerEnd>;
-  /** Of a container in any phase. Throws `not-found` if it does not exist. */
-  evidenceOf(id: string): Promise<ContainerEvidence>;
-  /** Running and stopped containers that have all these labels. */
+  /** Of a container in any phase; its log from `since_ms` on. Throws `not-found` if it does not exist. */
+  evidenceOf(id: string, since_ms?: number): Promise<ContainerEvidence>;
+  /** Running and stopped containers that were created with all these labels. Containers and events have their `currentLabels`. */
   list(labels: Readonly<Record<string, string>>): Promise<ListedContainer[]>;
 
   /**

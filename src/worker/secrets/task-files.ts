@@ -4,12 +4,15 @@
 import {
   chmodSync,
   chownSync,
+  existsSync,
+  lstatSync,
   mkdirSync,
   readdirSync,
   rmdirSync,
   rmSync,
   statfsSync,
   statSync,
+  symlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -47,13 +50,18 @@ export class TaskFiles {
 
   /**
    * Writes the task's files and returns their mounts. Templates are expanded for `node`. Throws ShoalError, naming the secret or config
-   * that the task cannot use.
+   * that the task cannot use. `creatorID`: the task that created the container, whose directory becomes a link to this task's.
    */
-  write(task: Task, node: TemplateNode, access: FileAccess = defaultFileAccess): FileMounts {
+  write(task: Task, node: TemplateNode, access: FileAccess = defaultFileAccess, creatorID = task.ID): FileMounts {
     const files = this.assigned.filesOf(task, node);
     const mounts: FileMounts = { Mounts: [], Binds: [] };
     if (files.length === 0) return mounts;
     const folder = this.folderFor(task, access);
+    if (creatorID !== task.ID && isID(creatorID)) {
+      const mounted = join(dirname(folder), creatorID);
+      rmSync(mounted, { recursive: true, force: true });
+      symlinkSync(task.ID, mounted);
+    }
     for (const [at, file] of files.entries()) {
       const source = join(folder, String(at)); // never a user's name as a path on the host
       rmSync(source, { force: true });
@@ -70,7 +78,9 @@ export class TaskFiles {
   removeFiles(taskID: string): void {
     if (this.directory === undefined || !isID(taskID)) return;
     try {
-      rmSync(join(this.directory, taskID), { recursive: true, force: true });
+      const folder = join(this.directory, taskID);
+      const isReused = existsSync(folder) && lstatSync(folder).isSymbolicLink();
+      if (!isReused) rmSync(folder, { recursive: true, force: true });
     } catch (error) {
       this.log.error('could not remove the secrets and configs of a task', { task: taskID, error });
     }

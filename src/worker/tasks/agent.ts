@@ -3,6 +3,7 @@
 //   agent.ts            routes assignments and events to one controller per task
 //   task-controller.ts  drives a task to its goal; task-step.ts decides the next step, step-loop.ts runs and retries the steps
 //   task-container.ts   makes the engine calls; ../container/container-config.ts determines the container's options
+//   container-reuse.ts  takes the container of an earlier task instead of creating one
 //   outside-changes.ts  tells what others did to a container from what its task did; task-end.ts says what that means for the task
 //   local-restarter.ts  restarts tasks while the node has no manager; live-tasks.ts then says which serve
 //   node-ports.ts       keeps the ports that lead to tasks out of the way of published ones
@@ -161,6 +162,12 @@ export class Agent {
         if (this.controllers.has(taskID)) this.restarter.recordStatus(taskID, status);
         this.liveTasks.recordChange();
       },
+      isHeldByAnother: (id, taskID) => this.hasOtherTask(taskID, (other) => other.holds(id)),
+      leaveToOthers: (container, taskID) => {
+        const isUsed = this.hasOtherTask(taskID, (other) => other.uses(container.id));
+        if (isUsed) this.orphans.add(container);
+        return isUsed;
+      },
       onReleased: (taskID) => this.removeTask(taskID),
     };
     const { networks } = options;
@@ -176,7 +183,9 @@ export class Agent {
     });
     this.unmanagedContainers = new UnmanagedContainers({ engine, networks, attached: this.attached, log });
     this.concurrency = new AdaptiveConcurrency(this.context.changeLimiter, concurrentChanges_min, clock);
-    this.orphans = new OrphanedContainers(engine, log, this.context.cleanupFailures, this.features);
+    this.orphans = new OrphanedContainers(engine, log, this.context.cleanupFailures, this.features, (id) =>
+      this.hasOtherTask('', (task) => task.uses(id)),
+    );
     this.monitor = new EngineMonitor({
       engine,
       labels: { [labelNames.nodeID]: node.id },
@@ -340,6 +349,11 @@ export class Agent {
     for (const feature of this.context.features) feature.remove?.(taskID);
     this.context.files.removeFiles(taskID);
     this.context.networks.releaseTask(taskID);
+    if (this.hasFullAssignment && this.isEngineReady) this.orphans.removeAll();
+  }
+
+  private hasOtherTask(taskID: string, matches: (controller: TaskController) => boolean): boolean {
+    return this.controllers.entries().some(([id, controller]) => id !== taskID && matches(controller));
   }
 
   // ---------------------------------------------------------------- the engine

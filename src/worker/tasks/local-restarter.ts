@@ -179,6 +179,7 @@ function restartedTask(task: Task, { addresses, ports, ended_ms = 0, began_ms = 
       ContainerStatus: ContainerStatus && { ...ContainerStatus, PID: 0, ExitCode: 0 },
       Addresses: addresses,
       ...(task.Status?.ImagePorts && { ImagePorts: task.Status.ImagePorts }),
+      ...(task.Status?.ReusedAt && { ReusedAt: task.Status.ReusedAt }),
       AppliedBy: task.NodeID,
       LocalRestarts: {
         Count: Count + 1,

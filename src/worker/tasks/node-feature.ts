@@ -59,6 +59,8 @@ export interface NodeFeature {
   verifyPull?(task: Task, image: string, auth: string, signal: AbortSignal): Promise<string | undefined>;
   /** Further mounts of the container that is about to be created. Throws to reject the task. */
   mountsOf?(task: Task): MountConfig[];
+  /** The container is about to pass from its ended task to the next one. Never rejects. */
+  beforeReuse?(container: Pick<ContainerSummary, 'id' | 'labels'>): Promise<void>;
   /** Sees the container before each step. Returns why the task cannot go on, if so. */
   review?(task: Task, container: Container): Explanation | undefined;
   /** The task's container is about to be started. */

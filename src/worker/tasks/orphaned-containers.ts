@@ -7,7 +7,10 @@ import type { Engine } from '../engine/engine.js';
 import type { CleanupFailures } from './cleanup-failures.js';
 import type { NodeFeature } from './node-feature.js';
 
-/** Containers of tasks that are not assigned to this node. They are kept until the full assignments are known, then removed. */
+/**
+ * Containers of tasks that are not assigned to this node. They are kept until the full assignments are known, then stopped. Each is removed
+ * once no assigned task uses it.
+ */
 export class OrphanedContainers {
   private readonly found = new Map<string, ContainerSummary>();
   private readonly removing = new Map<string, Promise<void>>();
@@ -18,6 +21,7 @@ export class OrphanedContainers {
     private readonly log: Logger,
     private readonly failures: CleanupFailures,
     private readonly features: readonly NodeFeature[],
+    private readonly isUsed: (containerID: string) => boolean,
   ) {}
 
   /** Replaces the set with the result of a full container list. */
@@ -25,6 +29,10 @@ export class OrphanedContainers {
     const listed = new Set(containers.map(({ id }) => id));
     for (const id of this.found.keys()) if (!listed.has(id)) this.forget(id);
     for (const container of containers) this.found.set(container.id, container);
+  }
+
+  add(container: ContainerSummary): void {
+    this.found.set(container.id, container);
   }
 
   handleEvent(event: ContainerEvent): void {
@@ -44,13 +52,12 @@ export class OrphanedContainers {
   /** Stops and removes all of them in the background. Failures are retried after the next container list. */
   removeAll(): void {
     for (const container of this.found.values()) {
-      if (this.removing.has(container.id)) continue;
+      if (this.removing.has(container.id) || (container.phase !== 'running' && this.isUsed(container.id))) continue;
       this.log.info('removing the container of a task that is not assigned to this node', {
         container: container.id,
         name: container.name,
       });
       const removal = this.remove(container)
-        .then(() => this.forget(container.id))
         .catch((error) => {
           this.log.warn('could not remove a container', { container: container.id, error: messageOf(error) });
           if (this.found.has(container.id)) this.failures.set(container.name, messageOf(error));
@@ -72,13 +79,17 @@ export class OrphanedContainers {
     this.found.delete(id);
   }
 
-  private async remove({ id, phase, labels }: ContainerSummary): Promise<void> {
+  private async remove(listed: ContainerSummary): Promise<void> {
+    const { id, name } = listed;
     const container = await this.engine.inspect(id).catch((error) => {
       if (codeOf(error) === 'unavailable') throw error;
-      return { phase, stopGrace_ms: stopGracePeriod_ms(null) }; // its files are damaged
+      return { ...listed, stopGrace_ms: stopGracePeriod_ms(null) }; // its files are damaged
     });
+    if (container && container.name !== name && this.isUsed(id)) return this.forget(id); // reused since it was listed
     if (container?.phase === 'running' && !this.stopped) await this.engine.stop(id, container.stopGrace_ms);
-    for (const feature of this.features) if (feature.salvage) await feature.salvage({ id, labels });
+    if (this.isUsed(id)) return this.add({ ...listed, phase: 'exited' });
+    for (const feature of this.features) if (feature.salvage) await feature.salvage(container ?? listed);
     if (container !== undefined && !this.stopped) await this.engine.remove(id);
+    this.forget(id);
   }
 }

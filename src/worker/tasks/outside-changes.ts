@@ -17,7 +17,7 @@ export class OutsideChanges {
   private mayHaveRun: boolean;
   /** What the container refers to may have gone since it was created: networks with a prune, files of secrets with a reboot. */
   private hasWaited: boolean;
-  /** The container is from before this agent, and perhaps from before a reboot, whether or not managers have heard of it. */
+  /** The container is from an earlier task or agent, and perhaps from before a reboot, whether or not managers have heard of it. */
   private isInherited = true;
   private isSpoilt = false;
   private renewals = 0;
@@ -60,8 +60,8 @@ export class OutsideChanges {
     return step === 'start' ? this.mayHaveRun : step === 'create' && stateOrder(state) >= stateOrder('ready');
   }
 
-  recordCreation(): void {
-    this.isInherited = false;
+  recordCreation(isReused: boolean): void {
+    this.isInherited = isReused;
     this.isSpoilt = false;
     this.seenExitCode = undefined;
   }

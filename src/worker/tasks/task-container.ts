@@ -3,21 +3,24 @@ import { maskOutput } from '../../model/access/mask-output.js';
 import { maskedNamesOf } from '../../model/access/masked-settings.js';
 import { cover } from '../../model/access/secret-forms.js';
 import { concealArguments } from '../../model/access/secret-text.js';
+import { timestamp } from '../../model/async/clock.js';
 import { codeOf, messageOf, ShoalError } from '../../model/errors.js';
 import { type Explanation, explained, reason } from '../../model/reasons/reasons.js';
 import { optionLabel } from '../../model/service/container-options/container-options.js';
 import { type ContainerHook, parseHooks } from '../../model/service/container-options/hooks.js';
 import { stopGracePeriod_ms } from '../../model/task/stop-grace-period.js';
 import { containerName } from '../../model/task/task-names.js';
+import { isLaterState } from '../../model/task/task-states.js';
 import type { Task } from '../../model/types.js';
 import { containerConfig } from '../container/container-config.js';
 import { endpointOptions } from '../container/engine-options.js';
 import { lackingHttpPorts, withoutHttpPorts } from '../container/http-ports.js';
-import { labelNames, specHash } from '../container/labels.js';
+import { creatorOf, labelNames, specHash } from '../container/labels.js';
 import { type ForwardedPorts, hasLostIngressAddress, type PortRange, reportedPorts } from '../container/ports.js';
 import type { Container, ContainerConfig } from '../engine/container.js';
 import { suggestsDamage } from '../engine/image-damage.js';
 import { withExtraHosts } from '../networks/hosts-files.js';
+import { ContainerReuse } from './container-reuse.js';
 import { ImagePorts, needsImagePorts, requireRoutedPort } from './image-ports.js';
 import { withMountedImages } from './mounted-images.js';
 import type { TaskContext } from './task-context.js';
@@ -34,7 +37,12 @@ const stopGraceAfterHooks_ms = 2_000;
 export class TaskContainer {
   /** Of the latest container; '' before there is one. */
   id: string;
+  /** See TaskStatus.ReusedAt. */
+  reusedAt: string | undefined;
   readonly imagePorts: ImagePorts;
+  readonly #reuse: ContainerReuse;
+  /** Whether this daemon has seen the container stopped, so that its mounts are this daemon's. */
+  #isRestarted = false;
   private readonly specHash: string;
   /** Kept here, because the node loses the secrets of a removed task before its pre-stop hook runs. */
   readonly #hookSecrets: readonly string[];
@@ -54,6 +62,9 @@ export class TaskContainer {
     private awaitsRestart = false,
   ) {
     this.id = task.Status?.ContainerStatus?.ContainerID ?? '';
+    this.reusedAt = task.Status?.ReusedAt;
+    this.awaitsRestart ||= Boolean(task.ReusedContainerID) && isLaterState('starting', task.Status?.State ?? '');
+    this.#reuse = new ContainerReuse(task, context);
     this.imagePorts = new ImagePorts(task, context);
     this.specHash = specHash(task.Spec);
     const hasHooks = this.hasPostStartHooks || this.option('pre_stop') !== undefined;
@@ -80,7 +91,7 @@ export class TaskContainer {
     const found = await this.context.inspectLimiter.run(async () => {
       beforeRequest();
       const byID = this.id === '' ? undefined : await this.context.engine.inspect(this.id);
-      return byID ?? this.context.engine.inspect(containerName(this.task));
+      return this.#isOwn(byID) ? byID : this.context.engine.inspect(containerName(this.task));
     });
     if (found?.imageID && needsImagePorts(this.task) && !this.imagePorts.isKnown)
       await this.imagePorts.lookUp(found.imageID);
@@ -89,7 +100,8 @@ export class TaskContainer {
 
   /** The container as far as the engine's list describes it. */
   async findInList(): Promise<Container | undefined> {
-    const [listed] = await this.context.engine.list({ [labelNames.taskID]: this.task.ID });
+    const ofService = await this.context.engine.list({ [labelNames.serviceID]: this.task.ServiceID });
+    const listed = ofService.find((one) => this.#isOwn(one));
     if (listed === undefined) return undefined;
     const unstarted = createdContainer(listed.id, listed.name, { Labels: listed.labels });
     return this.adopt({ ...unstarted, ...listed, started: listed.phase !== 'created' });
@@ -106,17 +118,19 @@ export class TaskContainer {
       const objection = feature.review?.(this.task, container);
       if (objection !== undefined) return objection;
     }
-    if (container.labels[labelNames.specHash] !== this.specHash)
+    if (container.labels[labelNames.specHash] !== this.specHash && container.id !== this.task.ReusedContainerID)
       return explained('task: its container was created from another spec', reason('outside-change', {}));
-    if (this.context.node.sockets?.lostBy?.has(container.id)) return interruption('socket');
+    if (this.context.node.sockets?.lostBy?.has(container.id) && !this.#isRestarted) return interruption('socket');
     return hasLostIngressAddress(this.task, container, this.context.node) ? interruption('address') : undefined;
   }
 
   /**
    * Creates the container, getting the image only if the node lacks it; `onProgress` is told if that takes long. Adopts an existing container of this task.
-   * Resolves with undefined when `signal` was aborted before the engine was asked.
+   * Resolves with undefined when `signal` was aborted before the engine was asked, and with `reused` if it has taken that of an earlier task instead.
    */
-  async create(signal: AbortSignal, onProgress: (why: Explanation) => void): Promise<Container | undefined> {
+  async create(signal: AbortSignal, onProgress: (why: Explanation) => void): Promise<Container | 'reused' | undefined> {
+    const former = await this.#reuse.find(signal);
+    if (signal.aborted) return undefined;
     const { task } = this; // its networks and its bindings must be for the same ports
     const node = this.context.description();
     const files = this.context.files.write(this.task, node, this.context.fileAccess());
@@ -132,6 +146,13 @@ export class TaskContainer {
     const configOf = (one: Task) =>
       withExtraHosts(containerConfig(one, { ...reach, description: node }, files, attached), hosts);
     let config = configOf(task);
+    if (former && this.#reuse.suits(former, task, config)) {
+      await this.#requireVolumes();
+      this.id = former.id;
+      this.awaitsRestart = true;
+      if (await this.#reuse.take(former, attached)) return 'reused';
+    }
+    this.awaitsRestart = false;
     const { Mounts = [] } = config.HostConfig;
     if (Mounts.some(({ Type }) => Type === 'image'))
       config.HostConfig.Mounts = await withMountedImages(this.task, Mounts, this.context, signal, onProgress);
@@ -139,8 +160,7 @@ export class TaskContainer {
     if (ofFeatures.length > 0) config.HostConfig.Mounts = [...(config.HostConfig.Mounts ?? []), ...ofFeatures];
     const create = (Image: string, labels?: Record<string, string>) =>
       this.context.changeLimiter.run(async () => {
-        if (this.task.ExpectedVolumes.length > 0)
-          await this.context.volumes?.require(this.task.ExpectedVolumes, this.task.MustNotStartEmpty);
+        await this.#requireVolumes();
         if (needsImagePorts(task)) {
           await this.imagePorts.lookUp(Image);
           requireRoutedPort(this.imagePorts.addTo(task));
@@ -158,6 +178,11 @@ export class TaskContainer {
     const created = await image.createContainer({ create, remove: (container) => this.remove(container) });
     this.toleratedFailure = image.refreshFailure;
     return created;
+  }
+
+  async #requireVolumes(): Promise<void> {
+    if (this.task.ExpectedVolumes.length > 0)
+      await this.context.volumes?.require(this.task.ExpectedVolumes, this.task.MustNotStartEmpty);
   }
 
   private option(composeKey: string): string | undefined {
@@ -210,8 +235,13 @@ export class TaskContainer {
     return this.option('post_start') !== undefined;
   }
 
+  /** The secrets and configs of a container that has run are gone since its end. Without them, the engine cannot even read its files. */
+  restoreFiles(container: Container): void {
+    const { files, description, fileAccess } = this.context;
+    if (this.awaitsRestart) files.write(this.task, description(), fileAccess(), creatorOf(container));
+  }
+
   async start(container: Container, signal: AbortSignal): Promise<void> {
-    if (this.awaitsRestart) this.context.files.write(this.task, this.context.description(), this.context.fileAccess());
     await this.context.changeLimiter.run(async () => {
       for (let attempt = 1; !signal.aborted; attempt++) {
         try {
@@ -277,8 +307,14 @@ export class TaskContainer {
 
   async remove(container: Container): Promise<void> {
     await this.prepareRemoval();
+    if (this.context.leaveToOthers(container, this.task.ID)) return;
     for (const feature of this.context.features) if (feature.salvage) await feature.salvage(container);
     return this.context.changeLimiter.run(() => this.context.engine.remove(container.id));
+  }
+
+  /** Makes way for a new container, after this one did not start. */
+  discard(container: Container): Promise<void> {
+    return container.id === this.task.ReusedContainerID ? this.#reuse.giveBack(container) : this.remove(container);
   }
 
   private async createOrAdopt(config: ContainerConfig): Promise<Container> {
@@ -301,10 +337,16 @@ export class TaskContainer {
     }
   }
 
+  #isOwn(found: Pick<Container, 'labels'> | undefined): boolean {
+    return found?.labels[labelNames.taskID] === this.task.ID;
+  }
+
   private adopt(found: Container | undefined): Container | undefined {
-    if (found?.labels[labelNames.taskID] !== this.task.ID) return undefined;
+    if (found === undefined || !this.#isOwn(found)) return undefined;
     this.id = found.id;
+    if (found.id === this.task.ReusedContainerID) this.reusedAt ??= timestamp(this.context.clock);
     this.awaitsRestart &&= found.phase !== 'running';
+    this.#isRestarted ||= this.awaitsRestart;
     return this.awaitsRestart ? { ...found, phase: 'created', started: false, exitCode: 0 } : found;
   }
 }

@@ -4,6 +4,7 @@ import type { NodeDescription, TaskStatus } from '../../model/types.js';
 import type { NodeSockets } from '../container/docker-socket.js';
 import type { LogRotation } from '../container/log-rotation.js';
 import type { NodeReachability } from '../container/ports.js';
+import type { ContainerSummary } from '../engine/container.js';
 import type { Engine } from '../engine/engine.js';
 import type { NodeNetworks } from '../networks/node-networks.js';
 import type { PortObservation } from '../readiness/port-observation.js';
@@ -39,6 +40,10 @@ export interface TaskContext extends Runtime {
   cleanupFailures: CleanupFailures;
   /** `isAwaited`: see StatusReportBatcher.add. */
   reportStatus(taskID: string, status: TaskStatus, isAwaited?: boolean): void;
+  /** Whether another task has the container and has not ended. */
+  isHeldByAnother(containerID: string, taskID: string): boolean;
+  /** If another task has used the container or is to, returns true and has it removed after the last of them. */
+  leaveToOthers(container: ContainerSummary, taskID: string): boolean;
   /** Called when a task that is no longer assigned has been cleaned up. */
   onReleased(taskID: string): void;
 }

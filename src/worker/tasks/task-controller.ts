@@ -111,6 +111,16 @@ export class TaskController {
     return this.loop.isIdle && isFinal(this.status.State) && !isFinal(this.assigned.Status?.State ?? '');
   }
 
+  /** Whether the task has or had the container, or is to reuse it. */
+  uses(containerID: string): boolean {
+    return (this.taskContainer.id || this.task.ReusedContainerID) === containerID;
+  }
+
+  /** Whether the task has the container, and has not ended. */
+  holds(containerID: string): boolean {
+    return this.taskContainer.id === containerID && !isFinal(this.status.State);
+  }
+
   // ---------------------------------------------------------------- inputs
 
   interrupt(why: Explanation): void {
@@ -253,9 +263,7 @@ export class TaskController {
       case 'inspect':
         return this.inspect();
       case 'create':
-        if (!(await this.isAdmitted('admitsCreation', this.startAborted.signal))) return;
-        this.known = await this.taskContainer.create(this.startAborted.signal, (why) => this.reportProgress(why));
-        return this.outside.recordCreation();
+        return this.create();
       case 'start':
         return this.start(this.existingContainer());
       case 'post-start':
@@ -274,7 +282,7 @@ export class TaskController {
         if (this.known !== undefined && this.existingContainer().phase === 'running') this.known = 'unknown';
         return;
       case 'remove':
-        await this.taskContainer.remove(this.existingContainer());
+        await this.taskContainer[shouldRun(this.goal) ? 'discard' : 'remove'](this.existingContainer());
         this.known = undefined;
         return;
       case 'release':
@@ -285,9 +293,18 @@ export class TaskController {
     }
   }
 
+  private async create(): Promise<void> {
+    const { signal } = this.startAborted;
+    if (!(await this.isAdmitted('admitsCreation', signal))) return;
+    const created = await this.taskContainer.create(signal, (why) => this.reportProgress(why));
+    this.known = created === 'reused' ? 'unknown' : created;
+    this.outside.recordCreation(created === 'reused');
+  }
+
   /** After a feature has made the task wait, nothing is started: the next step looks at the container again. */
   private async start(container: Container): Promise<void> {
     const { signal } = this.startAborted;
+    this.taskContainer.restoreFiles(container);
     if (await this.isAdmitted('admits', signal)) {
       this.outside.recordStart();
       for (const feature of this.context.features) feature.recordStart?.(this.task);
@@ -449,13 +466,13 @@ export class TaskController {
 
   private statusAt(state: TaskState, why = this.routineWait(state)): TaskStatus {
     const container = this.known === 'unknown' ? undefined : this.known;
-    const { warnings, toleratedFailure, forwarded } = this.taskContainer;
+    const { warnings, toleratedFailure, forwarded, reusedAt } = this.taskContainer;
     const { task, lacking } = this.taskContainer.portsAt(container);
     const now = { state, why, warnings, container, forwarded, lacking, timestamp: timestamp(this.context.clock) };
     return buildTaskStatus(
       task,
       this.status,
-      { ...now, toleratedFailure, listening: this.readiness.listening },
+      { ...now, toleratedFailure, reusedAt, listening: this.readiness.listening },
       this.context.node,
     );
   }

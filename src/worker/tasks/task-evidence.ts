@@ -27,7 +27,7 @@ export class TaskEvidence {
   constructor(
     private readonly task: Task,
     private readonly context: TaskContext,
-    private readonly container: { readonly id: string },
+    private readonly container: { readonly id: string; readonly reusedAt: string | undefined },
   ) {}
 
   /** Call before a failing container is stopped: its shutdown would add log lines and failed checks that hide the cause. */
@@ -90,7 +90,7 @@ export class TaskEvidence {
       return await withTimeLimit(
         clock,
         read_ms_max,
-        inspectLimiter.run(() => engine.evidenceOf(this.container.id)),
+        inspectLimiter.run(() => engine.evidenceOf(this.container.id, Date.parse(this.container.reusedAt ?? '') || 0)),
       );
     } catch (error) {
       log.info('cannot read the last output of a task', { task: this.task.ID, error: messageOf(error) });

@@ -30,6 +30,7 @@ export function buildTaskStatus(
     why: Explanation | undefined;
     warnings: readonly string[];
     toleratedFailure?: string | undefined;
+    reusedAt?: string | undefined;
     container: Container | undefined;
     forwarded: ForwardedPorts;
     /** See `lackingHttpPorts`. */
@@ -61,6 +62,7 @@ export function buildTaskStatus(
     ...(Image && { Image }),
     ...(task.Status?.ImagePorts && { ImagePorts: task.Status.ImagePorts }),
     ...(Warning && { Warning }),
+    ...(now.reusedAt && { ReusedAt: now.reusedAt }),
     ...(before.LocalRestarts && { LocalRestarts: before.LocalRestarts }),
     ...(isRunning && lacking.length > 0 && { Lacking: { Ports: lacking } }),
   };

@@ -66,8 +66,9 @@ export class NodeVolumes {
     await pause(this.options.clock, reportWait_ms_max, AbortSignal.any([signal, this.#nextList.signal]));
   }
 
-  /** Managers let a task leave an empty volume behind only once that was read after the task's end. */
-  recordStatus({ State }: Pick<TaskStatus, 'State'>): void {
+  /** Managers let a task leave an empty volume behind only once that was read after the task's end. Those of a reused container have another task. */
+  recordStatus({ State, ReusedAt }: Pick<TaskStatus, 'State' | 'ReusedAt'>): void {
+    if (ReusedAt && State === 'ready') this.#markStale();
     if ((State === 'running' || isFinal(State)) && this.#contents.awaitsWrites) this.#markStale();
   }
 

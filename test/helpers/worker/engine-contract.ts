@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { ShoalError } from '../../../src/model/errors.js';
 import { isGeneratedName } from '../../../src/model/volume/storage.js';
+import { labelNames } from '../../../src/worker/container/labels.js';
 import type { ContainerConfig, ContainerEvent } from '../../../src/worker/engine/container.js';
 import type { Engine, VolumeEvent } from '../../../src/worker/engine/engine.js';
 import { eventually } from '../eventually.js';
@@ -56,6 +57,29 @@ export function engineContract(under: () => EngineUnderTest): void {
   it('changes the restart policy of a container only if that exists', async () => {
     await under().engine.setRestartPolicy(await create(), 'on-failure', 3);
     await assert.rejects(under().engine.setRestartPolicy('none', 'no', 0), refusal('not-found', /No such container/));
+  });
+
+  it('shows a container that has run as the task’s whose name it gets, and starts it again', async () => {
+    const { engine } = under();
+    const [first, next] = ['a'.repeat(25), 'b'.repeat(25)];
+    const slot = `contract-${process.pid}.1.`;
+    const Labels = { [labelNames.taskID]: first, [labelNames.taskName]: slot + first };
+    const id = await create({ Cmd: ['sh', '-c', 'exit 3'], Labels }, slot + first);
+    await engine.start(id);
+    await eventually(async () => (await engine.inspect(id))?.phase === 'exited', 'it has exited');
+    await engine.rename(id, slot + next);
+    const events: ContainerEvent[] = [];
+    const stream = await engine.events({ [label]: 'mine' }, (event) => events.push(event));
+    await engine.start(id);
+    await eventually(() => events.some(({ kind }) => kind === 'die'));
+    stream.close();
+    const seen = [await engine.inspect(slot + next), ...(await engine.list({ [label]: 'mine' })), events.at(-1)];
+    assert.deepEqual(
+      seen.map((one) => one?.labels[labelNames.taskID]),
+      [next, next, next],
+    );
+    await assert.rejects(engine.rename(await create(), slot + next), refusal('name-conflict', /already in use/));
+    await assert.rejects(engine.rename('none', slot + first), refusal('not-found', /No such container/));
   });
 
   it('has the last output of a container that has ended, with or without a terminal', async () => {

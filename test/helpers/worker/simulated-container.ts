@@ -1,3 +1,4 @@
+import { currentLabels } from '../../../src/worker/container/labels.js';
 import type {
   Container,
   ContainerConfig,
@@ -75,7 +76,7 @@ export class SimulatedContainer {
 
   constructor(
     readonly id: string,
-    readonly name: string,
+    public name: string,
     readonly config: ContainerConfig,
   ) {
     for (const [network, { IPAMConfig }] of Object.entries(config.NetworkingConfig?.EndpointsConfig ?? {})) {
@@ -97,7 +98,7 @@ export class SimulatedContainer {
   }
 
   get labels(): Readonly<Record<string, string>> {
-    return this.config.Labels;
+    return currentLabels(this.config.Labels, [this.name]);
   }
 
   get hasHealthcheck(): boolean {
@@ -106,7 +107,7 @@ export class SimulatedContainer {
   }
 
   hasLabels(labels: Readonly<Record<string, string>>): boolean {
-    return Object.entries(labels).every(([name, value]) => this.labels[name] === value);
+    return Object.entries(labels).every(([name, value]) => this.config.Labels[name] === value);
   }
 
   inspect(): Container {

@@ -30,6 +30,7 @@ export type EngineCall =
   | 'start'
   | 'stop'
   | 'update'
+  | 'rename'
   | 'remove'
   | 'inspect'
   | 'endOf'
@@ -238,13 +239,7 @@ export class SimulatedEngine implements Engine {
     return this.answer('create', () => {
       if (!this.images.has(config.Image)) throw new ShoalError('not-found', `No such image: ${config.Image}`);
       if (this.isFull) throw new ShoalError('internal', 'no space left on device');
-      const other = [...this.containers.values()].find((container) => container.name === name);
-      if (other !== undefined) {
-        throw new ShoalError(
-          'name-conflict',
-          `Conflict. The container name "/${name}" is already in use by container "${other.id}".`,
-        );
-      }
+      this.requireFreeName(name);
       const id = this.nextID.toString(16).padStart(64, '0');
       this.nextID += 1;
       const made = new SimulatedContainer(id, name, structuredClone(config));
@@ -254,6 +249,23 @@ export class SimulatedEngine implements Engine {
       for (const warning of this.warnings) onWarning?.(warning);
       return id;
     });
+  }
+
+  rename(id: string, name: string): Promise<void> {
+    return this.answer('rename', () => {
+      const container = this.getContainer(id);
+      this.requireFreeName(name);
+      container.name = name;
+    });
+  }
+
+  private requireFreeName(name: string): void {
+    const other = [...this.containers.values()].find((container) => container.name === name);
+    if (other === undefined) return;
+    throw new ShoalError(
+      'name-conflict',
+      `Conflict. The container name "/${name}" is already in use by container "${other.id}".`,
+    );
   }
 
   async defaultLogConfig() {

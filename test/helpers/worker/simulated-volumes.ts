@@ -112,9 +112,9 @@ export class SimulatedVolumes implements EngineVolumes {
     const matches = (one: MountedVolume) => Object.entries(labels).every(([name, value]) => one.labels[name] === value);
     return this.answer(() =>
       [...this.mounted.values()].reverse().flatMap((mounts) =>
-        mounts.filter(matches).map(({ user: { id, config, phase }, ...mount }) => {
+        mounts.filter(matches).map(({ user: { id, config, phase, labels }, ...mount }) => {
           const container = { id, imageID: config.Image, phase, targets: mounts.map(({ target }) => target) };
-          return { ...mount, ...(this.readContents && { container }) };
+          return { ...mount, labels, ...(this.readContents && { container }) };
         }),
       ),
     );

@@ -1,4 +1,4 @@
-import { chmodSync, mkdirSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, readdirSync, renameSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { uptime } from 'node:os';
 import { dirname, join } from 'node:path';
 import { tryReadFile } from '../../../model/optional-file.js';
@@ -8,7 +8,7 @@ import type { Guard } from './watchdog.js';
 // versions.
 //
 //   TASK.guard   CONTAINER DEADLINE
-//   TASK.permit  empty; its container mounts it
+//   TASK.permit  empty; its container mounts it. Once another task reuses that container, a link to that one's permit
 //   watchdog     PID TIME, written at each look
 
 /** Since the machine has booted. Unlike the clock of timers it counts the time in which the machine was suspended. */
@@ -46,10 +46,13 @@ export class GuardFiles {
   }
 
   /** Returns its path. */
-  writePermit(taskID: string): string {
+  writePermit(taskID: string, creatorID = taskID): string {
     this.createDirectory();
     const path = join(this.directory, `${taskID}.permit`);
     writeFileSync(path, '');
+    if (creatorID === taskID) return path;
+    this.removePermit(creatorID);
+    symlinkSync(path, join(this.directory, `${creatorID}.permit`));
     return path;
   }
 

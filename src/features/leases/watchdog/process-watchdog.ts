@@ -33,10 +33,10 @@ export class ProcessWatchdog implements Watchdog {
     return bootTime_ms();
   }
 
-  permit(taskID: string): string {
+  permit(taskID: string, creatorID?: string): string {
     const problem = this.#files === undefined ? 'it has no tmpfs for the watchdog' : killingProblem();
     if (problem !== undefined) throw new ShoalError('failed-precondition', problem);
-    return this.#files!.writePermit(taskID);
+    return this.#files!.writePermit(taskID, creatorID);
   }
 
   reaches({ id, pid }: Pick<Container, 'id' | 'pid'>): boolean {

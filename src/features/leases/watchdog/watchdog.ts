@@ -10,8 +10,8 @@ export interface Guard {
 export interface Watchdog {
   /** The clock of deadlines: it counts stalls and suspension, and is the same for the next daemon. */
   now_ms(): number;
-  /** Creates a file that is removed at the task's deadline, and returns its path. Throws why this node cannot kill containers. */
-  permit(taskID: string): string;
+  /** Creates a file that is removed at the task's deadline, and returns its path. The path of `creatorID`'s leads to it too. Throws why this node cannot kill containers. */
+  permit(taskID: string, creatorID?: string): string;
   /** Whether it would find the processes of this running container. */
   reaches(container: Pick<Container, 'id' | 'pid'>): boolean;
   /** Resolves once it is at work. */

@@ -71,9 +71,10 @@ export class DataCheck implements NodeFeature {
     });
   }
 
-  async #check({ ID }: Task, since_ms: number, mayRun: boolean): Promise<boolean> {
+  async #check({ ID, ServiceID }: Task, since_ms: number, mayRun: boolean): Promise<boolean> {
     const { engine } = this.node;
-    const [container] = await engine.list({ [labelNames.taskID]: ID });
+    const ofService = await engine.list({ [labelNames.serviceID]: ServiceID });
+    const container = ofService.find(({ labels }) => labels[labelNames.taskID] === ID);
     if (container === undefined) throw new Error('its container is gone');
     // The engine's list shows a container as running for a moment after the event of its end.
     if (!mayRun && (await engine.inspect(container.id))?.phase === 'running') throw new Error('it runs again');

@@ -5,7 +5,7 @@ import type { Clock } from '../../../model/async/clock.js';
 import { pause } from '../../../model/async/pause.js';
 import { LogFrameDecoder, stdoutStream } from '../../../model/encoding/log-frames.js';
 import { ShoalError } from '../../../model/errors.js';
-import { labelNames } from '../../../worker/container/labels.js';
+import { currentLabels, labelNames } from '../../../worker/container/labels.js';
 import type { EngineAccess } from '../../../worker/engine/engine-requests.js';
 import { isRefusedAsPaused } from '../../../worker/engine/run-command.js';
 import { noShellText } from '../backups/shell-syntax.js';
@@ -41,10 +41,12 @@ export interface CommandRun {
 
 /** Runs a command in a task's container. Resolves only if it has succeeded, and printed something, and all of that was written; with its error messages. */
 export async function readCommandOutput(engine: EngineAccess, clock: Clock, run: CommandRun): Promise<string> {
-  const filters = JSON.stringify({ label: [`${labelNames.taskID}=${run.taskID}`] });
-  const [container] = await engine.request<{ Id: string }[]>('a list', 'GET', '/containers/json', {
+  const filters = JSON.stringify({ label: [labelNames.taskID] });
+  type Listed = { Id: string; Names: string[]; Labels: Record<string, string> };
+  const running = await engine.request<Listed[]>('a list', 'GET', '/containers/json', {
     query: { filters },
   });
+  const container = running.find(({ Labels, Names }) => currentLabels(Labels, Names)[labelNames.taskID] === run.taskID);
   if (container === undefined) throw new ShoalError('unavailable', 'the task for the backup command does not run');
   const { Id, socket } = await startCommand(engine, clock, container.Id, run);
   type Exec = { Running: boolean; ExitCode: number | null; Pid: number };

@@ -23,6 +23,7 @@ import type { ReconcileContext } from '../context.js';
 import { allocateAttachments } from '../networking/network-attachments.js';
 import { servesUntilRelease } from '../restarts/previous-release.js';
 import { mustRelocate } from '../restarts/replace-tasks.js';
+import { formerUser, nodeOfRestart, reusedContainer } from '../restarts/reuse-container.js';
 import { throttleStandIns } from '../restarts/throttle-stand-ins.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import { exclusiveRunHold } from '../slots/one-off.js';
@@ -53,6 +54,8 @@ interface UnplacedTask {
   runningTask: Task | undefined;
   /** The task of another service whose namespaces it will share. */
   namespaceTask?: Task | undefined;
+  /** The task whose container it will reuse, if it gets that one's node. */
+  former?: Task | undefined;
 }
 
 /**
@@ -81,8 +84,10 @@ export function placeTasks(context: ReconcileContext, reconcilers: readonly Serv
     const stopFirstReason =
       runningTask === undefined
         ? ''
-        : overlapReason(context.view, { ...task, NodeID: place.nodeID }, runningTask) || (place.stopFirst?.text ?? '');
+        : overlapReason(context.view, { ...task, NodeID: place.nodeID }, runningTask) ||
+          (place.stopFirst?.text ?? (unplacedTask.former === runningTask ? 'it may reuse its container' : ''));
     const status = assignedStatus(context, reconciler.updatePolicy.startFirst ? stopFirstReason : '');
+    const ReusedContainerID = reusedContainer(unplacedTask.former, place.nodeID, unplacedTask.namespaceTask);
     const ExpectedVolumes = volumes.expectedVolumes(reconciler, task, place.nodeID);
     const isRecoverable = (name: string) => mustNotStartEmpty(context.view, context.view.volumeOn(place.nodeID, name));
     const kept = volumes.keptVolumes(task, place.nodeID);
@@ -94,6 +99,7 @@ export function placeTasks(context: ReconcileContext, reconcilers: readonly Serv
       NodeID: place.nodeID,
       AssignedGenericResources: place.generic,
       NetworksAttachments: attachments,
+      ...(ReusedContainerID && { ReusedContainerID }),
       ...(ExpectedVolumes.length > 0 && { ExpectedVolumes }),
       ...(ExpectedVolumes.some(isRecoverable) && { MustNotStartEmpty: true }),
       ...(paths.length > 0 && { ExpectedPaths: { Paths: paths } }),
@@ -183,6 +189,7 @@ function groupsOf(
           continue;
         }
       }
+      unplacedTask.former = formerUser(reconciler, slot, task);
       unplacedTasks.set(task.ID, unplacedTask);
       const followed =
         runningTask && !task.VolumeChangeID ? nodeOfCompanions(reconciler, slot, runningTask) : undefined;
@@ -197,6 +204,7 @@ function groupsOf(
             nodeOfWrittenFile(reconciler, task)),
         preferredNodeID: newTask?.preferredNodeID ?? nodeBeforeStop(reconciler, slot),
         findFormerNodeID: () => nodeWithImage(slot, spec),
+        findHomeNodeID: (isAvoided) => nodeOfRestart(slot, unplacedTask.former, isAvoided),
         replaces: runningTask ?? (newTask && slot.stopping.findLast((one) => !isBeingMoved(one))), // that is not waited for
         startFirst: startsFirst(reconciler, task, runningTask)
           ? { awaitsDownNodes: awaitsNodeUntil(task) > reconciler.now }

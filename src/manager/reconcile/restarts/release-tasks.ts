@@ -109,9 +109,9 @@ function awaitedLeaseReason(successor: Task, running: Task): string {
   return isAwaited ? 'two tasks must not run in the same slot concurrently' : '';
 }
 
-/** Its image and container exist, so the slot is without a running task only for as long as a container takes to start; or it gets a node only after the other has stopped. */
+/** Its image and container exist, so the slot is without a running task only for as long as a container takes to start; or it gets a node or its container only after the other has stopped. */
 function isReadyToTakeOver(task: Task): boolean {
-  return isTaskPrepared(task) || (task.NodeID === '' && task.StopFirstReason !== '');
+  return isTaskPrepared(task) || Boolean(task.ReusedContainerID) || (task.NodeID === '' && task.StopFirstReason !== '');
 }
 
 /**

@@ -10,7 +10,8 @@ export class SimulatedWatchdog implements Watchdog {
   kills = 0;
   /** It kills so much after a deadline. */
   lateness_ms = 200;
-  private readonly permits = new Set<string>();
+  /** By the task in a permit's path: the task whose deadline removes it. */
+  private readonly permits = new Map<string, string>();
   private readonly guards = new Map<string, Guard & { cancel(): void }>();
 
   constructor(
@@ -22,9 +23,9 @@ export class SimulatedWatchdog implements Watchdog {
     return this.world.now_ms * this.host.rate;
   }
 
-  permit(taskID: string): string {
-    this.permits.add(taskID);
-    this.host.engine.removedPaths.delete(permitOf(taskID));
+  permit(taskID: string, creatorID = taskID): string {
+    this.permits.set(creatorID, taskID);
+    this.host.engine.removedPaths.delete(permitOf(creatorID));
     return permitOf(taskID);
   }
 
@@ -59,13 +60,14 @@ export class SimulatedWatchdog implements Watchdog {
 
   reboot(): void {
     for (const [taskID, { containerID }] of this.guards) this.end(taskID, containerID);
-    for (const taskID of this.permits) this.host.engine.removedPaths.add(permitOf(taskID));
+    for (const taskID of this.permits.keys()) this.host.engine.removedPaths.add(permitOf(taskID));
     this.permits.clear();
   }
 
   private kill(taskID: string, containerID: string): boolean {
     const { engine } = this.host;
-    engine.removedPaths.add(permitOf(taskID));
+    for (const [creatorID, userID] of this.permits)
+      if (taskID === userID || taskID === creatorID) engine.removedPaths.add(permitOf(creatorID));
     const isRunning = engine.containers.get(containerID)?.phase === 'running';
     engine.exit(containerID, 137);
     return isRunning;

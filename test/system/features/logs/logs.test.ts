@@ -74,6 +74,17 @@ describe('logs on nodes', () => {
     await api.stop();
   });
 
+  it('divide the log of a reused container among its tasks, before and after it is removed', async () => {
+    one.run('first', lines('a1 a2 b4 b5'));
+    await one.reuse('first', 3, 'second');
+    const ofTask = (line: string) => output(`service logs --raw ${line}`);
+    for (const remove of [() => {}, () => one.end('first')]) {
+      await remove();
+      assert.equal(await words(), 'a1 a2 b4 b5');
+      assert.deepEqual([await ofTask('--tail 1 first'), await ofTask('second')], ['a2\n', 'b4\nb5\n']);
+    }
+  });
+
   describe('the logs of a service', () => {
     it('outlive its tasks and the daemon, in order of time and with their names', async () => {
       await one.archive('a', lines('a1 a4'));

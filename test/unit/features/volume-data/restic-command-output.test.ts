@@ -9,12 +9,14 @@ import type { EngineAccess } from '../../../../src/worker/engine/engine-requests
 import { alertWithoutLogs } from '../../../helpers/alert-without-logs.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
 
+const listed = { Id: 'container', Labels: { 'com.docker.swarm.task.id': 'task' } };
+
 /** A command prints so many megabytes. `stallAt`: the one whose writing takes 3 s. It waits 3 s before each if `isSlow`. */
 async function read(megabytes: number, { stallAt = 0, isSlow = false, Running = false } = {}): Promise<number> {
   const [clock, socket] = [new ManualClock(), new PassThrough()];
   const engine = {
     request: async (_: string, __: string, path: string) =>
-      path === '/containers/json' ? [{ Id: 'container' }] : { Id: 'exec', Running, ExitCode: 0 },
+      path === '/containers/json' ? [listed] : { Id: 'exec', Running, ExitCode: 0 },
     hijack: async () => socket,
   } as unknown as EngineAccess;
   let written = 0;
@@ -45,7 +47,7 @@ describe('the output of a backup command', () => {
       const line = `error: Zq81xLm04vTe ${'.'.repeat(490)}`; // its end begins within the secret
       const frames = [encodeLogFrame(stdoutStream, Buffer.from('data')), encodeLogFrame(2, Buffer.from(line))];
       const engine = {
-        request: async (what: string) => (what === 'a list' ? [{}] : { ExitCode }),
+        request: async (what: string) => (what === 'a list' ? [listed] : { ExitCode }),
         hijack: async () => new PassThrough().end(Buffer.concat(frames)),
       } as unknown as EngineAccess;
       const { signal } = new AbortController();
