@@ -8,7 +8,7 @@ import { useObservable } from './data/observable.js';
 import { pageAddress, useRoute } from './data/route.js';
 import { loadSession, session, signOut } from './data/session.js';
 import { pages } from './pages/pages.js';
-import { SignIn } from './pages/sign-in.js';
+import { SignIn, SignOutProblem } from './pages/sign-in.js';
 
 export function App() {
   const user = useObservable(session);
@@ -37,6 +37,7 @@ function SignedIn() {
       </button>
       <Navigation current={page.parent ?? page.name} />
       <main id="content" tabIndex={-1}>
+        <SignOutProblem />
         <ConnectionProblem />
         <Loaded>
           <page.Component key={segments.join('/')} path={rest} />

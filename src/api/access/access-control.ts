@@ -2,10 +2,11 @@ import type { EventEmitter } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { Logger } from 'winston';
+import { retryOnConflict, updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
 import { isFromOwnPage } from '../../model/access/own-page.js';
 import type { AccessRole } from '../../model/access/roles.js';
-import type { Clock } from '../../model/async/clock.js';
-import { ShoalError } from '../../model/errors.js';
+import { type Clock, timestamp } from '../../model/async/clock.js';
+import { messageOf, ShoalError } from '../../model/errors.js';
 import type { Random } from '../../model/random.js';
 import type { AccessToken } from '../../model/types.js';
 import type { Backend, ManagerBackend } from '../backend.js';
@@ -24,6 +25,11 @@ import {
 const cookieName = '__Host-shoal-session';
 /** After that the dashboard asks for the token again. */
 const session_ms_max = 12 * 3_600_000;
+/** Of one token in the replicated state, which viewers must not be able to fill. */
+const closedSessions_max = 256;
+
+/** The header `Set-Cookie` that removes the session from a browser. */
+export const endedSessionCookie = cookieWith('', 0);
 
 /** The rights of a connection that the daemon has opened itself: those of a token, but unless it is an admin's, only within one stack. */
 export interface ConnectionGrant {
@@ -34,11 +40,11 @@ export interface ConnectionGrant {
 /** Finds out who sends a request: by its access token or session, else by its connection. */
 export class AccessControl {
   private readonly failures = new FailureLimit();
-  /** Sessions that were logged out, by their nonce, with their end. */
+  /** Sessions that were logged out here, by their nonce, with their end. That also works without a quorum. */
   private readonly closedSessions = new Map<string, number>();
 
   /** Requests that are being answered, by the token that they came with. A connection may have several (pipelining). */
-  private readonly requests = new Map<string, Set<{ connection: Duplex }>>();
+  private readonly requests = new Map<string, Set<{ connection: Duplex; nonce: string }>>();
   readonly grants = new WeakMap<Duplex, ConnectionGrant>();
   private unwatch: (() => void) | undefined;
 
@@ -46,15 +52,23 @@ export class AccessControl {
     parts.backend.onManagerChange(() => {
       this.unwatch?.();
       this.unwatch = parts.backend.manager()?.watch(({ changes }) => {
-        for (const { kind, id, after } of changes) if (kind === 'AccessToken' && !after) this.disconnect(id);
+        for (const change of changes) {
+          if (change.kind !== 'AccessToken') continue;
+          const token = change.after as AccessToken | undefined;
+          this.disconnect(change.id, (nonce) => !token || nonce in token.ClosedSessions);
+        }
       });
     });
   }
 
   /** Cuts the connection of a request, such as a stream or a shell, when the caller's access ends before `lifetime` closes. */
-  endWithAccess({ tokenID, expires }: Caller, connection: Duplex, lifetime: EventEmitter): void {
+  endWithAccess(
+    { tokenID, expires, sessionNonce: nonce = '' }: Caller,
+    connection: Duplex,
+    lifetime: EventEmitter,
+  ): void {
     if (tokenID === '') return;
-    const request = { connection };
+    const request = { connection, nonce };
     const requests = this.requests.getOrInsertComputed(tokenID, () => new Set()).add(request);
     const cancel = expires === '' ? () => {} : this.at(Date.parse(expires), () => connection.destroy());
     lifetime.once('close', () => {
@@ -64,8 +78,8 @@ export class AccessControl {
     });
   }
 
-  private disconnect(tokenID: string): void {
-    for (const { connection } of this.requests.get(tokenID) ?? []) connection.destroy();
+  private disconnect(tokenID: string, hasEnded: (nonce: string) => boolean): void {
+    for (const { connection, nonce } of this.requests.get(tokenID) ?? []) if (hasEnded(nonce)) connection.destroy();
   }
 
   /** Timers end after 25 days at the latest. */
@@ -93,11 +107,11 @@ export class AccessControl {
     }
     const session = access === 'token' ? sessionTextOf(request) : undefined;
     if (session === undefined) return connectedCaller(request, access);
-    const { token, end_ms } = await this.verifySession(session);
+    const { token, end_ms, nonce } = await this.verifySession(session);
     if (!isFromOwnPage(request, 'https')) {
       throw new ShoalError('forbidden', 'a dashboard session is valid only for the dashboard page');
     }
-    return callerWith(token, new Date(end_ms).toISOString());
+    return { ...callerWith(token, new Date(end_ms).toISOString()), sessionNonce: nonce };
   }
 
   /** Starts a session for the holder of a token. The result is the header `Set-Cookie`. */
@@ -110,13 +124,29 @@ export class AccessControl {
     return { caller: callerWith(token, new Date(end_ms).toISOString()), cookie: cookieWith(session, seconds) };
   }
 
-  /** Ends the session of the request, if it has one. The result is the header `Set-Cookie`. */
-  closeSession(request: IncomingMessage): string {
-    const session = parseSession(sessionTextOf(request) ?? '');
+  /** Ends the caller's session, if any, with its streams and shells at all managers. Only `connection` stays open, for the response. */
+  async closeSession({ tokenID, sessionNonce, expires }: Caller, connection: Duplex): Promise<void> {
+    if (sessionNonce === undefined) return;
     const now_ms = this.parts.clock.now();
     for (const [nonce, end_ms] of this.closedSessions) if (end_ms < now_ms) this.closedSessions.delete(nonce);
-    if (session !== undefined) this.closedSessions.set(session.nonce, session.end_ms);
-    return cookieWith('', 0);
+    this.closedSessions.set(sessionNonce, Date.parse(expires));
+    for (const request of this.requests.get(tokenID) ?? []) if (request.connection === connection) request.nonce = '';
+    this.disconnect(tokenID, (nonce) => nonce === sessionNonce);
+    await retryOnConflict(() => this.storeClosedSession(tokenID, sessionNonce, Date.parse(expires))).catch((cause) => {
+      const message = `the session has ended only at this manager: ${messageOf(cause)}`;
+      throw new ShoalError('unavailable', message, { cause });
+    });
+  }
+
+  private async storeClosedSession(tokenID: string, nonce: string, end_ms: number): Promise<void> {
+    const [manager, { clock }] = [this.requireManager(), this.parts];
+    const token = (await manager.read()).get('AccessToken', tokenID);
+    if (token === undefined) return;
+    const earlier = Object.entries(token.ClosedSessions).filter(([, end]) => end >= clock.now());
+    const kept = earlier.sort(([, a], [, b]) => b - a).slice(0, closedSessions_max - 1);
+    const ClosedSessions = { ...Object.fromEntries(kept), [nonce]: end_ms };
+    const Operations = [updateIfUnchanged('AccessToken', { ...token, ClosedSessions })];
+    await manager.propose({ Operations, Origin: 'api', Time: timestamp(clock) });
   }
 
   private async callerOfGrant({ tokenID, stack }: ConnectionGrant): Promise<Caller> {
@@ -149,7 +179,8 @@ export class AccessControl {
       token !== undefined &&
       isSessionOf(token, text) &&
       session.end_ms > this.parts.clock.now() &&
-      !this.closedSessions.has(session.nonce);
+      !this.closedSessions.has(session.nonce) &&
+      !(session.nonce in token.ClosedSessions);
     if (!isValid) throw new ShoalError('unauthorized', 'the session has ended: log in again');
     return { ...session, token: this.checkExpiry(token) };
   }

@@ -17,6 +17,8 @@ export interface Caller {
   expires: string;
   /** '' without a token. */
   tokenID: string;
+  /** Of the dashboard's session, if the request came with one. */
+  sessionNonce?: string;
   /** An admin has granted builds to its token. */
   allowsBuilds?: boolean;
   /** During a deployment: what its stacks were given before the first step, which may remove the only service that has it. */

@@ -3,6 +3,7 @@ import { JSONBody, readJSON } from '../http/request-body.js';
 import type { Api, RequestContext } from '../http/request-context.js';
 import { sendEmpty, sendJSON } from '../http/response.js';
 import type { Route } from '../http/router.js';
+import { endedSessionCookie } from './access-control.js';
 import type { Caller } from './caller.js';
 import { requireRole } from './permissions.js';
 
@@ -31,6 +32,7 @@ async function logIn(api: Api, context: RequestContext): Promise<void> {
 }
 
 async function logOut(api: Api, context: RequestContext): Promise<void> {
-  context.response.setHeader('Set-Cookie', api.access.closeSession(context.request));
+  context.response.setHeader('Set-Cookie', endedSessionCookie);
+  await api.access.closeSession(context.caller, context.request.socket);
   sendEmpty(context, 204);
 }

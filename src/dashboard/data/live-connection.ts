@@ -35,13 +35,11 @@ export async function followCluster(signal: AbortSignal): Promise<void> {
       connection.set({ isLive: false, problem: 'The connection to the manager was lost.' });
     } catch (error) {
       if (signal.aborted) return;
-      if (error instanceof ApiError && error.status === 401) {
-        await loadSession().catch(() => undefined); // without an answer the next attempt tells more
-        if (session.value === null) return;
-      }
       const problem = error instanceof ApiError ? error.message : 'The connection to the manager was lost.';
       connection.set({ isLive: false, problem });
     }
+    await loadSession().catch(() => undefined); // it may have ended; without an answer the next attempt tells more
+    if (session.value === null) return;
     await sleepUnlessAborted(retry_ms, signal);
     retry_ms = Math.min(retry_ms * 2, retry_ms_max);
   }

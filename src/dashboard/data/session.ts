@@ -20,17 +20,37 @@ export const signInReason = new Observable('');
 /** Whether the user was signed in until now, and has not signed out. */
 export const wasSessionLost = new Observable(false);
 
+/** Why the last sign-out failed. */
+export const signOutProblem = new Observable('');
+
 const path = '/shoal/session';
 
-export async function loadSession({ isSigningOut = false } = {}): Promise<void> {
+/** The session whose data this page has loaded, as JSON. */
+let shown: string | undefined;
+/** The streams of a session end before its sign-out is answered. */
+let isSigningOut = false;
+
+export async function loadSession(): Promise<void> {
   try {
-    session.set(await requestJSON<UserSession>('GET', path));
+    const user = await requestJSON<UserSession>('GET', path);
+    shown ??= JSON.stringify(user);
+    // Another session gets a new page, so that nothing of the last one can reappear.
+    if (shown !== JSON.stringify(user)) location.reload();
+    else if (!session.value) session.set(user);
   } catch (error) {
     if (!(error instanceof ApiError) || error.status !== 401) throw error;
     signInReason.set(error.message);
-    if (session.value) wasSessionLost.set(!isSigningOut);
-    session.set(null);
+    clearSession();
   }
+}
+
+function clearSession(): void {
+  if (session.value) {
+    wasSessionLost.set(!isSigningOut);
+    shown = '';
+  }
+  session.set(null);
+  document.title = 'Shoal';
 }
 
 /** Throws ApiError when the token is not valid. */
@@ -40,8 +60,17 @@ export async function signIn(token: string): Promise<void> {
 }
 
 export async function signOut(): Promise<void> {
-  await request('DELETE', path);
-  await loadSession({ isSigningOut: true });
+  isSigningOut = true;
+  signOutProblem.set('');
+  try {
+    await request('DELETE', path);
+    clearSession();
+    history.replaceState(null, '', location.pathname); // the address names what was shown
+  } catch (error) {
+    signOutProblem.set(`Signing out failed: ${(error as Error).message}`);
+  }
+  await loadSession().catch(() => undefined); // the live connection asks again
+  isSigningOut = false;
 }
 
 /** Whether the user may use what needs this role. */

@@ -1,15 +1,26 @@
 import { useState } from 'preact/hooks';
 import { useObservable } from '../data/observable.js';
-import { signIn, signInReason, wasSessionLost } from '../data/session.js';
+import { signIn, signInReason, signOutProblem, wasSessionLost } from '../data/session.js';
 
 export function SignIn() {
   const reason = useObservable(signInReason);
   return (
     <main class="sign-in">
       <h1>Shoal</h1>
+      <SignOutProblem />
       {/* Managers send the cookie of a session over TLS only. */}
       {location.protocol === 'https:' ? <TokenForm /> : <p>{reason}</p>}
     </main>
+  );
+}
+
+export function SignOutProblem() {
+  const problem = useObservable(signOutProblem);
+  if (problem === '') return null;
+  return (
+    <p role="alert" class="problem">
+      {problem}
+    </p>
   );
 }
 
@@ -29,7 +40,12 @@ function TokenForm() {
   };
   return (
     <form onSubmit={submit}>
-      {wasLost && <p>Your session has ended: it was 12 hours old, or its access token has expired or was removed.</p>}
+      {wasLost && (
+        <p>
+          Your session has ended: you signed out in another window, it was 12 hours old, or its access token has expired
+          or was removed.
+        </p>
+      )}
       <p class="muted">
         An administrator can create a token with <code>shoal token create</code>.
       </p>

@@ -43,7 +43,7 @@ export interface BodyTypes {
   ReplicaCounts: ReturnType<ReplicaHistory['read']>;
   Rollout: Rollout;
   ServiceHistory: ServiceHistory;
-  Session: Omit<Caller, 'tokenID' | 'allowsBuilds' | 'givenIDs' | 'claims'>;
+  Session: Omit<Caller, 'tokenID' | 'sessionNonce' | 'allowsBuilds' | 'givenIDs' | 'claims'>;
   StatusReport: StatusReport;
   UpgradeOverview: UpgradeOverview;
   UpgradeRun: RunRecord;

@@ -58,8 +58,21 @@ describe('the dashboard with an access token that expires', () => {
 
     await signIn(await create('next'));
     await nodes.waitFor();
-    await page.getByRole('button', { name: 'Sign out' }).click();
+    const second = await page.context().newPage();
+    await second.goto(`${url}#/nodes`);
+    await second.getByRole('heading', { name: 'Nodes' }).waitFor();
+    const signOut = page.getByRole('button', { name: 'Sign out' });
+    await page.route('**/shoal/session', (route) => route.abort(), { times: 1 });
+    await signOut.click();
+    await page.getByRole('alert').getByText('Signing out failed: The manager does not respond.').waitFor();
+    await signOut.click();
     await page.getByLabel('Access token').waitFor();
-    assert.equal(await ended.count(), 0);
+    assert.deepEqual([await ended.count(), await page.title()], [0, 'Shoal']);
+    await second.getByText('Your session has ended').waitFor();
+
+    await page.route('**/shoal/live', () => {}); // the next user's first snapshot never arrives
+    await signIn(await create('last'));
+    await signOut.waitFor();
+    assert.equal(await page.getByRole('main').innerText(), '');
   });
 });

@@ -223,6 +223,32 @@ describe('an access token', () => {
       assert.match((await request('POST', '/services/create', own, {})).body.message!, /needs the role operate/);
     });
 
+    it('loses the streams of a session with its logout, also at another manager, and keeps those of other sessions', async () => {
+      const follow = async () => {
+        const { cookie } = await request('POST', '/shoal/session', {}, { token });
+        const headers = { Cookie: cookie.split(';', 1)[0]!, 'Sec-Fetch-Site': 'same-origin' };
+        const outgoing = https.get({ host: '127.0.0.1', port, ca, path: '/shoal/live', headers, agent: false });
+        const [stream] = await once(outgoing, 'response');
+        const closed = new Promise((resolve) =>
+          stream
+            .on('error', () => {})
+            .on('close', resolve)
+            .resume(),
+        );
+        return { headers, stream, closed, nonce: headers.Cookie.split('.')[2]! };
+      };
+      const [here, there] = [await follow(), await follow()];
+      assert.equal((await request('DELETE', '/shoal/session', here.headers)).status, 204);
+      await here.closed;
+      const stored = api.backend.view.byName('AccessToken', 'ci')!;
+      assert.deepEqual([Object.keys(stored.ClosedSessions), there.stream.destroyed], [[here.nonce], false]);
+
+      const AccessToken = { ...stored, ClosedSessions: { [there.nonce]: start_ms + day_ms } }; // as another manager stores it
+      api.backend.commit({ Operations: [{ Action: 'update', ID: stored.ID, AccessToken }] });
+      await there.closed;
+      assert.equal((await request('GET', '/services', there.headers)).status, 401);
+    });
+
     it('has no session after a logout, after twelve hours, and after its removal', async () => {
       const open = async () => {
         const { cookie } = await request('POST', '/shoal/session', {}, { token });
