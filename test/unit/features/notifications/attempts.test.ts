@@ -68,8 +68,8 @@ describe('requests to receivers', () => {
       assert.deepEqual(problems(), []);
       const gauges = notificationsStatus.metrics!.shoal_receiver_failing!.read(cluster.world.store, cluster.world.now);
       assert.deepEqual(gauges, [
-        [1, { receiver: 'chat' }],
-        [0, { receiver: 'pager' }],
+        [1, { receiver: cluster.world.store.byName('Receiver', 'chat')!.ID }],
+        [0, { receiver: cluster.world.store.byName('Receiver', 'pager')!.ID }],
       ]);
       await cluster.pass(25, 5);
       assert.deepEqual(
