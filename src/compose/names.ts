@@ -29,6 +29,12 @@ export function isExternal(declared: { external?: boolean | { name?: string | un
   return declared.external !== undefined && declared.external !== false;
 }
 
+/** In an exported file, it marks a name or path as that of one stack. A copy under another name must not share that stack's data. */
+export const ownerKey = 'x-shoal-stack';
+
+export const isOfOtherStack = (stack: string, declared: object): boolean =>
+  (Reflect.get(declared, ownerKey) ?? stack) !== stack;
+
 /** The name in the cluster of a declared object: `STACK_KEY`, unless it sets its own name. */
 export function objectName(
   stack: string,
@@ -37,6 +43,6 @@ export function objectName(
 ): string {
   const { external } = declared;
   if (typeof external === 'object' && external.name) return external.name;
-  if (declared.name) return declared.name;
+  if (declared.name && !isOfOtherStack(stack, declared)) return declared.name;
   return isExternal(declared) ? key : `${stack}_${key}`;
 }

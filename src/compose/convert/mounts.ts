@@ -3,7 +3,7 @@ import { bindRecursions } from '../../model/service/bind-recursions.js';
 import { normaliseImageName } from '../../model/service/image-name.js';
 import { errorAt } from '../document.js';
 import { ComposeError } from '../errors.js';
-import { isExternal, objectName, stackLabels } from '../names.js';
+import { isExternal, isOfOtherStack, objectName, ownerKey, stackLabels } from '../names.js';
 import { noteDifference, type Project, resolveNodePath } from '../project.js';
 import type { ComposeService } from '../schema-service.js';
 import type { ComposeMount } from '../short-syntax.js';
@@ -69,6 +69,10 @@ function convertMount(stack: string, project: Project, composeMount: ComposeMoun
     mount.ImageOptions = { Subpath: composeMount.image?.subpath ?? '' };
   } else {
     if (!composeMount.source) throw new ComposeError(`invalid ${type} source, source cannot be empty`);
+    if (isOfOtherStack(stack, composeMount))
+      throw new ComposeError(
+        `${composeMount.source} has the data of the stack that this file was exported from. Give the mount another source, such as ./data, and remove its ${ownerKey}`,
+      );
     mount.Source = type === 'bind' ? resolveNodePath(composeMount.source, project) : composeMount.source;
     const {
       propagation,

@@ -78,6 +78,43 @@ describe('a stack as a compose file', () => {
     assert.deepEqual(await specs(), before, text);
   });
 
+  const deploy = (stack: string, text: string) =>
+    run(['deploy', '-c', '/s/compose.yml', '--resolve-image=never', '--detach', stack], text);
+
+  it('keeps its volumes under its own name, and gets others under another', async () => {
+    const file = `services: {db: {image: "db:1", volumes: ["data:/a", "named:/b", "lent:/c"]}}
+volumes: {data: , named: {name: orders}, lent: {external: true}}`;
+    await deploy('shop', file);
+    const { out } = await run(['export', 'shop'], '');
+    for (const [stack, sources] of Object.entries({
+      shop: ['shop_data', 'orders', 'lent'],
+      staging: ['staging_data', 'staging_orders', 'lent'],
+    })) {
+      const { code, err } = await deploy(stack, out);
+      assert.equal(code, 0, err + out);
+      const { ContainerSpec, Networks } = api.backend.view.byName('Service', `${stack}_db`)!.Spec!.TaskTemplate!;
+      assert.deepEqual(
+        ContainerSpec!.Mounts.map(({ Source }) => Source),
+        sources,
+      );
+      assert.equal(api.backend.view.get('Network', Networks[0]!.Target)!.Spec!.Name, `${stack}_default`);
+    }
+  });
+
+  it("is refused under another name if it would write in the original's project directory", async () => {
+    const Mounts = [{ Type: 'bind', Source: '/srv/shoal/shop/project/data', Target: '/data' }];
+    const Labels = { 'com.docker.stack.namespace': 'shop', 'shoal.project.paths': '{"/data":"./data"}' };
+    const spec = { Name: 'shop_db', Labels, TaskTemplate: { ContainerSpec: { Image: 'db:1', Mounts } } };
+    assert.equal((await api.call('POST', '/services/create', spec)).status, 201);
+    const { out } = await run(['export', 'shop'], '');
+    assert.match(
+      (await deploy('staging', out)).err,
+      /project\/data has the data of the stack that this file was exported/,
+    );
+    const { code, err } = await deploy('shop', out);
+    assert.equal(code, 0, err);
+  });
+
   it('is not there for a stack without services', async () => {
     const { code, err } = await run(['export', 'none'], '');
     assert.deepEqual([code, err], [1, 'Error response from daemon: there is no stack none\n']);

@@ -1,3 +1,4 @@
+import { ownerKey } from '../../../compose/names.js';
 import { exactFieldValue } from '../../../model/encoding/int64.js';
 import { normaliseImageName } from '../../../model/service/image-name.js';
 import { imageLabel, stackLabel } from '../../../model/service/stack-label.js';
@@ -11,6 +12,7 @@ import type {
   Service,
   ServiceSpec,
 } from '../../../model/types.js';
+import { projectPathOf } from '../../../model/volume/project-mounts.js';
 import type { View } from '../../../store/view.js';
 import { describeDeploy } from './compose-deploy.js';
 import { composeText, durationText, type Fields, pairs, withoutEmpty } from './compose-text.js';
@@ -38,9 +40,19 @@ export function composeFileOf(view: View, stack: string): string | undefined {
   );
   const file = {
     services: Object.fromEntries(described.sort(([a], [b]) => (a < b ? -1 : 1))),
-    ...Object.fromEntries(Object.entries(sections).map(([name, objects]) => [name, Object.fromEntries(objects)])),
+    ...Object.fromEntries(Object.entries(sections).map(([name, objects]) => [name, withOwnNames(stack, objects)])),
   };
   return composeText(file);
+}
+
+/** Under another stack's name, the file must create volumes and networks of its own. So it has only the names that a key does not give. */
+function withOwnNames(stack: string, section: ReadonlyMap<string, Fields>): Map<string, unknown> {
+  return new Map(
+    Array.from(section, ([key, { name, ...fields }]) => {
+      const own = name === `${stack}_${key}` ? {} : { name, [ownerKey]: stack };
+      return [key, withoutEmpty({ ...(fields.external ? { name } : own), ...fields }) ?? {}];
+    }),
+  );
 }
 
 /** The name within the compose file. */
@@ -87,7 +99,7 @@ function describe(view: View, stack: string, { Spec: spec }: Service, sections: 
     labels: pairs(container.Labels, stackLabel),
     healthcheck: describeHealth(container.Healthcheck),
     security_opt: describePrivileges(container.Privileges),
-    volumes: container.Mounts.map((mount) => describeMount(stack, mount, sections)),
+    volumes: container.Mounts.map((mount) => describeMount(stack, mount, labels, sections)),
     ...describeFiles(stack, container, sections),
     ...describeNetworks(view, stack, spec!, sections),
     logging: { driver: template.LogDriver?.Name, options: pairs(template.LogDriver?.Options) },
@@ -163,7 +175,12 @@ function describePrivileges(privileges: Privileges | null): string[] {
   ];
 }
 
-function describeMount(stack: string, mount: Mount, { volumes }: Sections): Fields {
+function describeMount(
+  stack: string,
+  mount: Mount,
+  serviceLabels: ServiceSpec['Labels'],
+  { volumes }: Sections,
+): Fields {
   const { Type: type, Source: source, VolumeOptions: options, BindOptions: bind, TmpfsOptions: tmpfs } = mount;
   const isNamed = type === 'volume' && source !== '';
   const { Name: driver, Options } = options?.DriverConfig ?? {};
@@ -173,6 +190,7 @@ function describeMount(stack: string, mount: Mount, { volumes }: Sections): Fiel
   return {
     type,
     source: isNamed ? declare(volumes, stack, { name: source, ...declared }) : source,
+    [ownerKey]: !mount.ReadOnly && projectPathOf(serviceLabels, mount.Target) ? stack : '',
     target: mount.Target,
     read_only: mount.ReadOnly || undefined,
     consistency: mount.Consistency === 'default' ? '' : mount.Consistency,
