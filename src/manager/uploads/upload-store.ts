@@ -24,9 +24,9 @@ export class UploadStore {
   #isClosed = false;
 
   private constructor(
-    private readonly directory: string,
+    readonly directory: string,
     private readonly sealer: KeyRing,
-    private readonly reserve: DiskReserve,
+    readonly reserve: DiskReserve,
   ) {}
 
   /** Call it before the sealer drops its unused keys. With a damaged key the store starts empty, and fills from other managers. */

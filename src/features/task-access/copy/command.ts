@@ -109,12 +109,13 @@ async function copyIn({ context, values, progress, reference }: Copy, from: stri
   const { Warnings } = name === '.' || final === path ? destination : await statRemote(context, TaskID, final);
   progress.total_bytes = source && measurePath(source.readPath);
   const archive = source ? await packPath(source.readPath, name, progress.warn) : context.input;
+  const upload = Readable.from(progress.count(archive));
   try {
     const uploading = context.client.stream(objectPath('shoal/tasks', TaskID, 'archive'), {
       method: 'PUT',
       query: { path: directory, copyUIDGID: values.get(archiveFlag) },
       headers: { 'Content-Type': 'application/x-tar' },
-      upload: Readable.from(progress.count(archive)),
+      upload,
     });
     await interruptible(context, async (signal) => {
       await Promise.race([uploading, once(signal, 'abort')]);
@@ -122,7 +123,9 @@ async function copyIn({ context, values, progress, reference }: Copy, from: stri
     });
   } catch (thrown) {
     const wasRefused = thrown instanceof DaemonError && ['forbidden', 'invalid-argument'].includes(thrown.code ?? '');
-    if (!wasRefused) progress.warn(`${TaskName}:${final} may be incomplete`);
+    // The manager passes on only a whole archive, and then does not need the client.
+    const isInterrupted = thrown instanceof CliError && thrown.exitCode === interruptedCopy().exitCode;
+    if (upload.readableEnded && !wasRefused && !isInterrupted) progress.warn(`${TaskName}:${final} may be incomplete`);
     if (!wasRefused && thrown instanceof DaemonError && values.get(archiveFlag))
       progress.warn("if the engine could not look up the container's user, copy without -a, and run chown in the task");
     throw thrown;

@@ -1,4 +1,5 @@
 import type { IncomingMessage } from 'node:http';
+import { tmpdir } from 'node:os';
 import { dirname, join, relative, resolve } from 'node:path/posix';
 import { finished } from 'node:stream/promises';
 import { requireRole } from '../../../api/access/permissions.js';
@@ -8,11 +9,13 @@ import { sendEmpty, sendJSON } from '../../../api/http/response.js';
 import type { Route } from '../../../api/http/router.js';
 import { recordActivity } from '../../../api/system/record-activity.js';
 import { ShoalError } from '../../../model/errors.js';
+import { defaultDiskReserve } from '../../../model/node/disks.js';
 import { failureMessage } from '../../../worker/engine/failure-message.js';
 import { inspectTaskContainer } from '../inspect-container.js';
 import { whileNodeResponds } from '../node-watch.js';
 import { enterTask, type TaskTarget } from '../task-target.js';
 import type { PathStat } from './path-stat.js';
+import { readFromStart, receiveArchive } from './receive-archive.js';
 import { describeStorage } from './storage.js';
 
 export const copyRoutes: readonly Route[] = [
@@ -26,14 +29,13 @@ interface PathRequest {
   context: RequestContext;
   target: TaskTarget;
   path: string;
+  /** Aborts when the request has been served, or the task's node is lost. */
+  ended: AbortSignal;
 }
 
 const path_bytes_max = 4095; // as in Linux
 /** Bits of Go's `FileMode`. */
 const modeBits = { directory: 1 << 31, symlink: 1 << 27 };
-/** The first bytes of gzip and xz. For these, some engines run a program from the container as the host's root (CVE-2026-41567). */
-const compressedStart = /^(1f8b08|fd377a585a00)/;
-const signature_bytes = 6;
 
 function atTaskPath(handle: (request: PathRequest) => Promise<void>): Route['handle'] {
   return async (api, context) => {
@@ -41,7 +43,9 @@ function atTaskPath(handle: (request: PathRequest) => Promise<void>): Route['han
     if (!path.startsWith('/') || path.includes('\0') || Buffer.byteLength(path) > path_bytes_max)
       throw new ShoalError('invalid-argument', `path: must be an absolute path of at most ${path_bytes_max} bytes`);
     const target = await enterTask(api, context.caller, context.params.id!);
-    await whileNodeResponds(api, target, handle({ api, context, target, path }));
+    const end = new AbortController();
+    const work = handle({ api, context, target, path, ended: end.signal });
+    await whileNodeResponds(api, target, work).finally(() => end.abort());
   };
 }
 
@@ -85,39 +89,40 @@ async function download(request: PathRequest): Promise<void> {
 }
 
 async function upload(request: PathRequest): Promise<void> {
-  const { context } = request;
+  const { api, context } = request;
   const copyUIDGID = booleanParameter(context, 'copyUIDGID');
   // To look that user up, engines may run the container's `getent` outside of the container's limits.
   if (copyUIDGID) requireRole(context.caller, 'admin', "giving files to the container's user");
-  const start = await readStart(context.request);
-  if (start.length === 0) throw new ShoalError('invalid-argument', 'the tar archive is empty');
-  if (compressedStart.test(start.toString('hex', 0, signature_bytes)))
-    throw new ShoalError('invalid-argument', 'the tar archive is compressed: pipe it through zcat or xzcat first');
-  recordCopy(request, 'upload');
-  const outgoing = await openArchive(request, 'PUT', { noOverwriteDirNonDir: 'true', copyUIDGID: `${copyUIDGID}` });
-  outgoing.write(start);
-  const response = await waitForResponse(context.request.pipe(outgoing));
-  context.request.unpipe().resume(); // the engine does not wait for what follows the end marker
-  if (response.statusCode !== 200) throw await failureOf(request, response);
-  sendEmpty(context, 200);
-}
-
-async function readStart(body: IncomingMessage): Promise<Buffer> {
-  let start = Buffer.alloc(0);
-  for await (const chunk of body.iterator({ destroyOnReturn: false })) {
-    start = Buffer.concat([start, chunk]);
-    if (start.length >= signature_bytes) break;
+  const disk = requireManager(api).uploads?.store ?? { directory: tmpdir(), reserve: defaultDiskReserve };
+  const archive = await receiveArchive(context.request.iterator({ destroyOnReturn: false }), disk);
+  try {
+    recordCopy(request, 'upload');
+    const options = { noOverwriteDirNonDir: 'true', copyUIDGID: `${copyUIDGID}` };
+    const outgoing = await openArchive(request, 'PUT', options, request.ended); // it goes on if the client leaves now
+    const response = await waitForResponse(
+      readFromStart(archive)
+        .on('error', (error) => outgoing.destroy(error))
+        .pipe(outgoing),
+    );
+    if (response.statusCode !== 200) throw await failureOf(request, response);
+    sendEmpty(context, 200);
+  } finally {
+    await archive.close();
   }
-  return start;
 }
 
 function recordCopy({ api, context, target, path }: PathRequest, direction: string): void {
   recordActivity(api, context.caller, { action: 'copy', task: target.task, details: { direction, path } });
 }
 
-function openArchive({ context, target, path }: PathRequest, method: string, options: Record<string, string> = {}) {
+function openArchive(
+  { context, target, path }: PathRequest,
+  method: string,
+  options: Record<string, string> = {},
+  until = context.closed,
+) {
   const query = new URLSearchParams({ path, ...options });
-  const signal = AbortSignal.any([context.closed]); // Node.js warns of more than ten listeners on one signal
+  const signal = AbortSignal.any([until]); // Node.js warns of more than ten listeners on one signal
   return openRequest(target.connect, { method, path: `/containers/${target.container}/archive?${query}`, signal });
 }
 

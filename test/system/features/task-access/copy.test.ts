@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import type { ServerResponse } from 'node:http';
+import http, { type ServerResponse } from 'node:http';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { ApiFixture, type FakeEngine, smallSpec } from '../../../helpers/api-fixture.js';
@@ -111,14 +111,35 @@ describe('shoal cp through the API', () => {
     assert.match((await cli({ host: `unix://${api.socket}` }, ['cp', '-a', local, 'db:/data'])).err, /copy without -a/);
   });
 
-  it('says so, too, when the user interrupts an upload', async () => {
+  const uploads = () => engine.requests.filter(({ method }) => method === 'PUT');
+
+  it('passes nothing to the engine of an upload that is interrupted, or whose archive ends halfway', async () => {
+    const headers = { 'Content-Type': 'application/x-tar' };
+    const path = '/shoal/tasks/db/archive?path=/data';
+    const upload = http.request({ socketPath: api.socket, method: 'PUT', path, headers }).on('error', () => {});
+    const large = await archiveOf({ name: 'dump', content: 'x'.repeat(4_000_000) });
+    await new Promise((resolve) => upload.write(large.subarray(0, 3_000_000), resolve)); // more than a socket buffers
+    upload.destroy();
+    const { status, text } = await api.call('PUT', path, archive.subarray(0, 2048));
+    assert.deepEqual([status, uploads()], [400, []]);
+    assert.match(text, /the tar archive is incomplete/);
+  });
+
+  it('completes an upload that the manager has whole when the user interrupts', async () => {
     let pressCtrlC: (() => void) | undefined;
-    respond = (response) => (pressCtrlC ? pressCtrlC() : response.end());
+    let pending: ServerResponse | undefined;
+    respond = (response) => {
+      pending = response;
+      pressCtrlC!();
+    };
     assert.deepEqual(await cp(local, 'db:/data', { interrupt: (press) => (pressCtrlC = press) }), {
       code: 130,
       out: '',
-      err: 'Warning: db.1:/data/dump may be incomplete\nthe copy was interrupted\n',
+      err: 'the copy was interrupted\n',
     });
+    await api.call('GET', '/shoal/tasks/db/stat?path=/data');
+    assert.deepEqual([uploads().length, pending!.destroyed], [1, false]);
+    pending!.end();
   });
 
   it('explains what it cannot copy', async () => {
