@@ -9,7 +9,7 @@ import { tarSize } from '../../../../model/encoding/tar-size.js';
 import type { AddTarEntry } from '../../../../model/encoding/write-tar.js';
 import { messageOf } from '../../../../model/errors.js';
 import { fileErrorMessage } from '../../../../model/text-files.js';
-import { type Builder, Dockerignore, type Verdict } from './dockerignore.js';
+import { type Builder, Dockerignore, type IgnoreVerdict } from './dockerignore.js';
 
 const ignoreFileName = '.dockerignore';
 /** What an archive has as its Dockerfile, when that is not one of the context's files. */
@@ -81,7 +81,7 @@ async function readRules(path: string): Promise<Dockerignore | undefined> {
 
 async function listNames(directory: string, rules: Dockerignore, builder: Builder): Promise<string[]> {
   const names: string[] = [];
-  const visit = async (prefix: string, parent?: Verdict): Promise<void> => {
+  const visit = async (prefix: string, parent?: IgnoreVerdict): Promise<void> => {
     const path = resolve(directory, prefix);
     const entries = await readdir(path, { withFileTypes: true }).catch((thrown: NodeJS.ErrnoException): Dirent[] => {
       if (parent?.isIgnored && thrown.code === 'EACCES') return [];

@@ -11,7 +11,7 @@ interface Rule {
   matches(path: string): boolean;
 }
 
-export interface Verdict {
+export interface IgnoreVerdict {
   isIgnored: boolean;
   /** For each rule, whether it has applied to the path or to a parent. */
   applied: readonly boolean[];
@@ -30,7 +30,7 @@ export class Dockerignore {
   }
 
   /** The last rule that applies decides. Docker tries a rule only where it would change the verdict so far, and only then is it inherited. */
-  judge(path: string, parent: Verdict | undefined): Verdict {
+  judge(path: string, parent: IgnoreVerdict | undefined): IgnoreVerdict {
     let isIgnored = false;
     const applied = this.#rules.map(({ isException, matches }, index) => {
       const applies = parent?.applied[index] || (isException === isIgnored && matches(path));
