@@ -1,9 +1,15 @@
 import assert from 'node:assert/strict';
+import { promisify } from 'node:util';
+import { status as grpcStatus } from '@grpc/grpc-js';
 import { findDataLosses } from '../../../src/features/data-guard/find-losses.js';
 import { spareImagesStatus } from '../../../src/features/spare-images/status.js';
+import { ImageDirectory, type ImageDirectoryOptions } from '../../../src/manager/images/image-directory.js';
 import { sparesLevel } from '../../../src/manager/images/spare-nodes.js';
+import { complete } from '../../../src/model/encoding/codec.js';
 import { previousLevel } from '../../../src/model/feature-level.js';
 import { seededRandom } from '../../../src/model/random.js';
+import type { FindImageResponseInit } from '../../../src/model/types.js';
+import { ManualClock } from '../../helpers/manual-clock.js';
 import { localNodeID } from '../../helpers/memory-backend.js';
 import { firstSeed, scaled } from '../../helpers/seeds.js';
 import { build, SpareCluster } from '../../helpers/spare-images/spare-cluster.js';
@@ -142,6 +148,32 @@ describe('spare copies of built images', () => {
     cluster.setState('b', 'ready');
     await cluster.pass(soon_ms);
     assert.deepEqual([cluster.keepersOf(first), refusalsOfRemoval(cluster, 'b')], [['a', 'b'], []]);
+  });
+
+  it('may be read only by the nodes that are to keep them, and never from an image that was found only by its ID', async () => {
+    const cluster = clusterOf('a', 'b', 'c');
+    cluster.release(first, 'a');
+    await cluster.pass(soon_ms);
+    const { view } = cluster;
+    async function find(nodeID: string): Promise<FindImageResponseInit> {
+      const directory = new ImageDirectory({
+        view,
+        clock: new ManualClock(),
+        store: { read: async () => view },
+        raft: { status: () => ({ role: 'leader' }) },
+        identityOf: () => ({ nodeID, role: 'worker' }),
+        offers: { search: (image: string) => cluster.search(image), offer: async () => ({}) },
+      } as unknown as ImageDirectoryOptions);
+      const call = { request: complete('FindImageRequest', { Image: first, RegistryFailed: true }) };
+      return (await promisify(directory.handlers().Find)(call as never))!;
+    }
+    assert.deepEqual(
+      (await find('b')).Locations!.map(({ NodeID }) => NodeID),
+      ['a'],
+    );
+    await assert.rejects(find('c'), { code: grpcStatus.PERMISSION_DENIED });
+    cluster.machine('a').engine.set(first, { IsForeign: true });
+    assert.deepEqual(await find('b'), {});
   });
 
   it('are made again on a node that has lost its own', async () => {

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import winston from 'winston';
 import { defaultDiskReserve } from '../../../../src/model/node/disks.js';
+import { ImageArchive } from '../../../../src/worker/images/archive.js';
 import { UnusedImages } from '../../../../src/worker/images/expiry/unused-images.js';
 import { ImageCopies } from '../../../../src/worker/images/image-copies.js';
 import { SpareStore } from '../../../../src/worker/images/spare-store.js';
@@ -66,6 +67,36 @@ describe('unused images', () => {
       (await new ImageCopies(join(directory, 'copies.json'), log).all()).map(({ name }) => name),
       [needed, pulled, plain],
     );
+    unused.stop();
+  });
+
+  it('lose their spares in the same way, also if the engine no longer has them', async () => {
+    const [log, clock, store] = [winston.createLogger({ silent: true }), new ManualClock(), new MemoryImageStore()];
+    const spares = new SpareStore(join(directory, 'spares'), { diskReserve: defaultDiskReserve, log });
+    const archive = ImageArchive.toReceive({ Files: [] }, directory, defaultDiskReserve, new Set());
+    const [old, current] = ['web:1@sha256:01', 'web:1@sha256:02'];
+    for (const image of [old, current])
+      await spares.save(image, '', async () => ({ archive, originID: image, release() {} }));
+    const findUnused = async (names: string[]) => ({ Names: names.filter((name) => name !== current), Expiry: '' });
+    const copies = new ImageCopies(join(directory, 'no-copies.json'), log);
+    const unused = new UnusedImages({
+      store,
+      copies,
+      spares,
+      directory,
+      findUnused,
+      retention_ms: hour_ms,
+      clock,
+      log,
+    });
+    for (const left of [[old, current], [current]]) {
+      await clock.advance(hour_ms);
+      await eventually(() => clock.waiting === 1, 'the check ended');
+      assert.deepEqual(
+        (await spares.all()).map(({ reference }) => reference),
+        left,
+      );
+    }
     unused.stop();
   });
 });
