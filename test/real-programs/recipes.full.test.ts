@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { eventually } from '../helpers/eventually.js';
-import { docker, formCluster, shoalOutput, useTestLab } from '../helpers/lab.js';
+import { formCluster, shoalOutput, useTestLab } from '../helpers/lab.js';
 import { type ProjectDirectory, useProjects } from '../helpers/project-directory.js';
 import { loadImage } from '../helpers/real-programs/images.js';
 import { nodesReady } from '../helpers/service.js';
@@ -78,8 +78,6 @@ describe("the guide's recipes, with real PostgreSQL and restic", function () {
       /depend/,
     );
     assert.equal(await sql('shop_db', rows), '2b 3c');
-    await followUntil('When its container');
-    await eventually(async () => (await docker(host(), 'engine', 'ps', '-aqf', 'volume=db-check')).stdout || undefined);
     await followUntil('## Copy');
     assert.equal(await sql('shop_db', `${order('d')}; ${rows}`), '1a 2b 3c 4d');
   });

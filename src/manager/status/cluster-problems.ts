@@ -5,6 +5,8 @@ import { flappingOf } from '../../model/node/probation.js';
 import { factsOf, hasReason, reasonCodeOf } from '../../model/reasons/reasons.js';
 import type { Problem } from '../../model/status/report.js';
 import type { Cluster, Node } from '../../model/types.js';
+import { formatBytes } from '../../model/units.js';
+import { isOldCopy } from '../../model/volume/copies.js';
 import { countOf } from '../../model/wording.js';
 import type { View } from '../../store/view.js';
 import { certificateProblem, rootProblem, tokenProblem } from './expiry-problems.js';
@@ -164,7 +166,17 @@ function diskProblem(view: View, node: Node): Problem | undefined {
     Remedy: 'Remove the images and build cache that the cluster no longer needs.',
     Command: `shoal system prune ${reference}`,
   };
-  return canPrune ? { ...problem, Alternatives: [prune] } : problem;
+  return canPrune ? { ...problem, Alternatives: [prune, ...trashAdvice(view, node)] } : problem;
+}
+
+/** Shoal never empties the trash to make room. */
+function trashAdvice(view: View, { ID }: Node): { Remedy: string; Command: string }[] {
+  const copies = [...view.list('VolumeCopy')].filter((one) => one.NodeID === ID && isOldCopy(one) && !one.IsDiscarded);
+  if (copies.length === 0) return [];
+  const bytes = copies.reduce((sum, { Size }) => sum + Size, 0);
+  const size = bytes > 0 ? ` (at least ${formatBytes(bytes)})` : '';
+  const Remedy = `The trash has ${countOf(copies.length, 'volume')} there${size}. List them, and delete what you do not need.`;
+  return [{ Remedy, Command: 'shoal trash ls' }];
 }
 
 export function* backupProblems({ backup }: ManagerFacts, now_ms: number): Iterable<Problem> {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { volumeTrash } from '../../../src/features/volume-data/trash/source.js';
 import { planMigration } from '../../../src/migrations/plan-migration.js';
 import { newestLevel, previousLevel } from '../../../src/model/feature-level.js';
 import { objectKinds } from '../../../src/store/kinds.js';
@@ -30,6 +31,14 @@ for (const format of readdirSync(fixturesDirectory).filter((name) => /^(format|l
         const service = after.get('Service', ID)!;
         assert.deepEqual([service.Spec!.TaskTemplate, service.SpecVersion], [Spec!.TaskTemplate, SpecVersion]);
       }
+    });
+
+    it('has its old copies of volumes in the trash, with the dates that they had', async () => {
+      const { before, after } = await migrate(newestLevel);
+      const old = [...before.list('VolumeCopy')].filter(({ Purpose }) => Purpose !== 'standby');
+      const datesOf = (all: { ID: string; ExpiresAt: string }[]) => all.map(({ ID, ExpiresAt }) => [ID, ExpiresAt]);
+      assert.deepEqual(datesOf(volumeTrash.list(after)), datesOf(old));
+      if (format === 'level-6') assert.equal(old.length, 4);
     });
 
     it('has nothing to do a second time', async () => {

@@ -67,7 +67,10 @@ export async function removeEngineVolume(api: Api, context: RequestContext): Pro
         ({ Description }) => !Description!.Labels[copyLabel] && !Description!.Labels[volumeDataLabels.cache.name],
       );
   if (choose(await manager.read()).length === 0) return proxyRequest(api, context, api.engines.local);
-  await removeChosen(api, context, choose);
+  const { Entries, Warnings } = await removeChosen(api, context, choose);
+  // The client would take success to mean that the name is free.
+  if (Entries.some(({ ID }) => holdsItsName(manager.view, ID)))
+    throw new ShoalError('unavailable', Warnings.join('; '));
   sendEmpty(context, 204);
 }
 
@@ -145,13 +148,16 @@ function ownerObstacle(view: View, volume: Volume, stack: string): string | unde
   return isOwn ? undefined : 'was not created by its stack';
 }
 
+/** Whether a node that is up has yet to set the copy aside. */
+function holdsItsName(view: View, copyID: string): boolean {
+  const copy = view.get('VolumeCopy', copyID);
+  return copy?.IsInPlace === true && isOnReadyNode(view, copy);
+}
+
 async function awaitSetAside(api: Api, copyIDs: readonly string[]): Promise<void> {
   const manager = requireManager(api);
   await manager.read(); // a follower may not have applied the removal yet
-  const isPending = (id: string) => {
-    const copy = manager.view.get('VolumeCopy', id);
-    return copy?.IsInPlace && copy.Error === '' && isOnReadyNode(manager.view, copy);
-  };
+  const isPending = (id: string) => holdsItsName(manager.view, id) && manager.view.get('VolumeCopy', id)!.Error === '';
   let unwatch = () => {};
   await waitAtMost(api.clock, setAside_ms_max, (end) => {
     const check = () => (copyIDs.some(isPending) ? undefined : end());
@@ -168,8 +174,9 @@ function warningOf(view: View, volume: Volume, copy: VolumeCopy | undefined): st
     return `${name} on ${node} only mounted other storage, whose files stay where they are`;
   if (copy === undefined || copy.IsDiscarded) return `${name} on ${node} had no files, so the trash does not keep it`;
   if (!copy.IsInPlace) return undefined;
-  if (copy.Error !== '') return `${node} moves ${name} once this error is fixed: ${shownText(view, copy.Error, copy)}`;
+  if (copy.Error !== '')
+    return `${node} moves ${name} to the trash once this error is fixed: ${shownText(view, copy.Error, copy)}`;
   return isOnReadyNode(view, copy)
-    ? `${node} is still moving ${name}. New tasks that mount it wait for that, or start on another node`
+    ? `${node} is still moving ${name} to the trash. New tasks that mount it wait for that, or start on another node`
     : `${node} is down, and moves ${name} when it is back`;
 }

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { protectedVolumes } from '../../../../src/features/volume-data/protection/protected-volumes.js';
+import { reason } from '../../../../src/model/reasons/reasons.js';
 import { trash_ms } from '../../../../src/model/trash.js';
 import type { VolumeDescription } from '../../../../src/model/types.js';
+import { eventually } from '../../../helpers/eventually.js';
 import { RecoveringCluster } from '../../../helpers/recovering-cluster.js';
 import { stackLabels } from '../../../helpers/reported-volumes.js';
 import { commandIn } from '../../../helpers/suggested-commands.js';
@@ -145,6 +147,35 @@ describe('a volume that is removed', () => {
     assert.equal((await cluster.call('DELETE', '/volumes/files')).body.message, 'nothing here');
     await cluster.deploy('', []);
     assert.equal((await cluster.call('DELETE', '/volumes/data')).status, 409);
+  });
+
+  it("is an error for Docker's clients if its node cannot free the name", async () => {
+    addVolume('node1', 'files');
+    cluster.nodes.unresponsiveNodes.add('node1');
+    const removal = cluster.call('DELETE', '/volumes/files');
+    await eventually(() => cluster.nodes.store.count('VolumeWork') > 0, 'the node has its order');
+    const [work] = cluster.nodes.store.list('VolumeWork');
+    cluster.nodes.commit([{ Action: 'update', VolumeWork: { ...work, Status: { State: 'failed', Err: 'no space' } } }]);
+    cluster.nodes.settleNow();
+    const { status, body } = await removal;
+    assert.deepEqual(
+      [status, body.message],
+      [503, 'node1 moves files to the trash once this error is fixed: no space'],
+    );
+  });
+
+  it('is named when its disk is full, and stays', async () => {
+    addVolume('node1', 'files');
+    await cluster.run('shoal volume rm files');
+    const Status = {
+      State: 'ready' as const,
+      Reasons: [reason('disk-low', { directory: '/', lacks: 'space', consumers: '' })],
+    };
+    cluster.nodes.commit([{ Action: 'observe', Node: { ID: 'node1', Status } }]);
+    cluster.settle();
+    const { Remedy, Command } = (await cluster.problems('node-disk-low'))[0]!.Alternatives!.at(-1)!;
+    assert.match(Remedy, /The trash has 1 volume there/);
+    assert.match(await cluster.run(Command!), /files +volume +node1/);
   });
 
   it('is not deleted by emptying the trash if it may be the last copy of data in use', async () => {
