@@ -125,5 +125,6 @@ export const churn: Record<string, Step> = {
       await ask(side, manager, 'POST', '/secrets/create', secret);
       await ask(side, manager, 'DELETE', `/secrets/${secret.Name}`);
     }
+    await cluster.shoal('trash', 'empty'); // it grows by design, and would keep the images of removed stacks
   },
 };

@@ -8,7 +8,7 @@ import type { ClusterUploads } from '../manager/uploads/cluster-uploads.js';
 import type { NetworkCheckResult } from '../model/network/network-check.js';
 import type { DiskReserve } from '../model/node/disks.js';
 import type { LocalStatus } from '../model/status/local-status.js';
-import type { Actor, Diagnosis, LocalNodeState, Node, NodeAvailability, NodeRole } from '../model/types.js';
+import type { Actor, Diagnosis, LocalNodeState, Node, NodeAvailability, NodeRole, TrashEntry } from '../model/types.js';
 import type { Commit, Proposer, View } from '../store/view.js';
 import type { EngineAccess } from '../worker/engine/engine-requests.js';
 import type { UnmanagedContainers } from '../worker/networks/unmanaged-containers.js';
@@ -35,7 +35,10 @@ export interface Backend {
   join(request: JoinRequest): Promise<void>;
   /** Makes this node the only manager of the cluster in a backup. Resolves with its node id. */
   restore(request: RestoreRequest): Promise<string>;
-  leave(force: boolean): Promise<void>;
+  /** `isStateKept`: no other manager has the cluster's state, so it is in `machineTrash`. */
+  leave(force: boolean): Promise<{ isStateKept: boolean }>;
+  /** Undefined without a disk. */
+  readonly machineTrash?: MachineTrash | undefined;
   /** Undefined if the daemon makes no backups by itself. */
   readonly lastBackup?: LastBackup | undefined;
   /** `docker swarm unlock`: a manager whose keys are locked rejoins the cluster. Throws `invalid-argument` on a wrong key. */
@@ -55,6 +58,14 @@ export interface Backend {
   connectEngine(): Promise<Duplex>;
   /** The same, read in large pieces: for streaming responses. */
   connectEngineBuffered(): Promise<Duplex>;
+}
+
+/** The states of the clusters that this machine has left as their last manager. Only for admins. */
+export interface MachineTrash {
+  list(): Promise<TrashEntry[]>;
+  /** Makes the node that manager again. Resolves with warnings. */
+  restore(id: string): Promise<string[]>;
+  purge(id: string): Promise<void>;
 }
 
 /** `shoal doctor`. `node`: the name or ID of the only node to check, or ''. */

@@ -26,11 +26,12 @@ import { ClusterMember } from './membership/cluster-member.js';
 import { CurrentMember } from './membership/current-member.js';
 import { initCluster } from './membership/init-cluster.js';
 import { joinAsMember, joinTimeout_ms, waitUntilFound, waitUntilJoined } from './membership/join-cluster.js';
+import { LeftClusters } from './membership/left-clusters.js';
 import { restoreCluster } from './membership/restore-cluster.js';
 import type { DaemonOptions } from './options.js';
 import { ScheduledBackups } from './scheduled-backups.js';
 import { saveFormerNode } from './state/former-node-file.js';
-import { StateDirectory } from './state/state-directory.js';
+import { type NodeState, StateDirectory } from './state/state-directory.js';
 
 // main.ts puts a process together: host/ is the machine's part, process/ the process's own, state/ the state directory. `Daemon` below takes the
 // API's init, join and leave, and its `CurrentMember` holds the `ClusterMember` while the node is in a cluster.
@@ -40,6 +41,7 @@ export class Daemon implements Backend {
   readonly version: string;
   readonly build: string;
   readonly machine: Backend['machine'];
+  readonly machineTrash: LeftClusters;
   readonly #dependencies: DaemonDependencies;
   readonly #options: DaemonOptions;
   readonly #directory: StateDirectory;
@@ -60,6 +62,7 @@ export class Daemon implements Backend {
       this.#log,
     );
     this.#dependencies = this.#current.dependencies;
+    this.machineTrash = new LeftClusters(this.#current, this.#directory, this.#log);
     if (options.backups !== undefined) {
       const { clock } = parts;
       this.#backups = new ScheduledBackups({
@@ -75,6 +78,7 @@ export class Daemon implements Backend {
 
   /** See CurrentMember. */
   start(): Promise<void> {
+    void this.machineTrash.states.expire();
     return this.#current.start();
   }
 
@@ -84,6 +88,7 @@ export class Daemon implements Backend {
 
   /** Stops the member; containers keep running. A leader transfers leadership first. `shutsDown`: the machine does, so nobody waits for the node. */
   async stop({ shutsDown } = { shutsDown: false }): Promise<void> {
+    this.machineTrash.states.stop();
     await this.#current.stopRejoining();
     await this.#backups?.stop();
     await this.#current.member?.stop({ handOver: true, shutsDown });
@@ -183,16 +188,17 @@ export class Daemon implements Backend {
   }
 
   /** That a manager is asked to `force` it is for the API to say. */
-  leave(): Promise<void> {
+  leave(): Promise<{ isStateKept: boolean }> {
     return this.#current.exclusively(async () => {
       const member = this.#current.member;
       if (member === undefined && this.#current.resumeError === '') {
         throw new ShoalError('not-a-manager', 'This node is not part of a swarm');
       }
       this.#current.cancelRetry();
-      const nodeID = member?.state.nodeID ?? (await this.#storedNodeID());
+      const { nodeID, managers: known = [] } = member?.state ?? (await this.#storedState()) ?? {};
       await member?.drain();
       await member?.ownContainers?.disconnectAll();
+      const others = member?.otherManagers ?? known.filter(({ NodeID }) => NodeID !== nodeID).map(({ Addr }) => Addr);
       this.#current.setMember(undefined);
       this.#current.clearFailure();
       try {
@@ -206,15 +212,17 @@ export class Daemon implements Backend {
       await saveFormerNode(this.#directory, member?.unlockKey).catch((error) =>
         this.#log.warn('this machine will not get its labels back if it joins again', { reason: messageOf(error) }),
       );
+      const isStateKept = await this.machineTrash.keepIfLast(nodeID, others);
       await this.#directory.clear();
       this.#log.info('left the cluster', { node: nodeID });
+      return { isStateKept };
     });
   }
 
-  /** The node ID in a state directory that could not be resumed; undefined, with a warning, when it cannot be read. */
-  async #storedNodeID(): Promise<string | undefined> {
+  /** Of a state directory that could not be resumed; undefined, with a warning, when it cannot be read. */
+  async #storedState(): Promise<NodeState | undefined> {
     try {
-      return (await this.#directory.load())?.nodeID;
+      return await this.#directory.load();
     } catch (error) {
       this.#log.warn('could not read the node ID: containers of its tasks are left behind', {
         reason: messageOf(error),

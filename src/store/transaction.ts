@@ -12,7 +12,7 @@ import { allocateNumber, checkNetworkUnused, checkSubnetFree, recordSubnets } fr
 import { type Rejection, reject, TransactionRejected } from './rejection.js';
 import { StagedChanges } from './staged-changes.js';
 import type { ObjectTables } from './tables.js';
-import { trashedObjectOf } from './trashed-objects.js';
+import { formerCreationOf, trashedObjectOf } from './trashed-objects.js';
 import type { ApplyResult, Change } from './view.js';
 
 /**
@@ -111,7 +111,8 @@ function initialisedObject(
   time: string,
 ): ObjectTypes[ObjectKind] {
   if (kind === 'Task') return initialisedTask(staged, object as ObjectTypes['Task'], index, time);
-  const stamped = { ...object, Version: { Index: index }, CreatedAt: time, UpdatedAt: time };
+  const CreatedAt = formerCreationOf(staged, kind, object.ID) ?? time;
+  const stamped = { ...object, Version: { Index: index }, CreatedAt, UpdatedAt: time };
   switch (kind) {
     case 'Service':
       return { ...(stamped as Service), SpecVersion: index };

@@ -1,11 +1,12 @@
 import { encode } from '../model/encoding/codec.js';
 import { stackOf } from '../model/service/stack-label.js';
 import type { Operation, Service, Transaction, TrashedObject } from '../model/types.js';
+import type { ObjectKind } from './kinds.js';
 import { referencedNetworkIDs } from './networks.js';
 import type { StagedChanges } from './staged-changes.js';
 
-/** In the order of a restore: each kind refers only to those before it. */
-export const trashedKinds = ['Secret', 'Config', 'Network', 'Service', 'Deployment'] as const;
+/** In the order of a restore. */
+export const trashedKinds = ['Secret', 'Config', 'Deployment', 'Network', 'Service'] as const;
 export type TrashedKind = (typeof trashedKinds)[number];
 
 /**
@@ -38,4 +39,10 @@ export function trashedObjectOf(
     NetworkNames: Object.fromEntries(networks.map((one) => [one.ID, one.Spec!.Name])),
     [kind]: object,
   };
+}
+
+/** A restored object that keeps its ID also keeps the time of its creation, which a stack's history shows. */
+export function formerCreationOf(staged: StagedChanges, kind: ObjectKind, id: string): string | undefined {
+  const trashed = trashedKinds.find((one) => one === kind);
+  return trashed && staged.get('TrashedObject', id)?.[trashed]?.CreatedAt;
 }

@@ -179,10 +179,11 @@ export class MemoryBackend implements Backend {
     this.state = 'active';
   }
 
-  async leave(force: boolean): Promise<void> {
+  async leave(force: boolean): Promise<{ isStateKept: boolean }> {
     this.calls.push({ leave: force });
     this.state = 'inactive';
     this.isManager = false;
+    return { isStateKept: false };
   }
 
   /** How busy nodes are. */

@@ -82,6 +82,7 @@ async function leaveCluster(host: Host): Promise<void> {
   const { status, body } = await api<{ message?: string }>(host, 'POST', '/swarm/leave?force=true');
   if (status !== 200 && body?.message !== 'This node is not part of a swarm')
     throw new Error(`${host.name} does not leave its cluster: ${status} ${body?.message}`);
+  await api(host, 'DELETE', '/shoal/trash');
 }
 
 const engineOf = (host: Host) => new Docker({ socketPath: host.engineSocket });

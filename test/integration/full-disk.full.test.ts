@@ -78,6 +78,7 @@ describe('a manager whose disk is full', function () {
     const file = join(dirname(state()), 'swarm.backup');
     await must(...withPassphrase('backup', file));
     assert.equal((await shoal(host(), 'swarm', 'leave', '--force')).code, 0);
+    assert.equal((await shoal(host(), 'trash', 'empty')).code, 0);
     const filler = join(state(), 'filler');
     // Keys and certificates fit, the configs do not.
     await must('sh', '-c', `head -c 2M /dev/zero >${filler}; truncate -s -64K ${filler}`);

@@ -10,6 +10,7 @@ import { parseCIDR } from '../../model/network/ip.js';
 import { requestedTunnelSubnet, tunnelSubnetLabel } from '../../model/network/tunnel-subnet.js';
 import { checkConfirmedOutage } from '../../model/node/mass-silence.js';
 import { withSwarmDefaults } from '../../model/service/spec-defaults.js';
+import { clusterEntryName, trash_days } from '../../model/trash.js';
 import type { Cluster, SwarmSpec } from '../../model/types.js';
 import { validateSwarmSpec } from '../../model/validate/swarm.js';
 import type { View } from '../../store/view.js';
@@ -152,8 +153,9 @@ async function leave(api: Api, context: RequestContext): Promise<void> {
   if (state === 'pending' && managerPhase !== undefined && !force) {
     throw new ShoalError('not-a-manager', `This manager is ${managerPhase}. Use \`--force\` to leave anyway.`);
   }
-  await api.backend.leave(force);
-  sendEmpty(context, 200);
+  const { isStateKept } = await api.backend.leave(force);
+  const note = `The cluster's state is in the trash of this machine for ${trash_days} days. To undo this: "shoal trash restore ${clusterEntryName}"`;
+  sendWarnings(context, isStateKept ? [note] : []);
 }
 
 /** A manager leaves only by force, or after it was demoted: Docker's warning, by what its leaving would cost. */
@@ -167,7 +169,7 @@ function rejectManagerLeave(api: Api, manager: ManagerBackend): never {
     message += 'Its demotion is still in progress: try again in a few seconds. Use `--force` to suppress this message.';
   } else if (isMember && reachable === 1 && unreachable === 0) {
     message +=
-      'Removing the last manager erases all current state of the swarm. Use `--force` to ignore this message. ';
+      'Removing the last manager ends the swarm, and moves its state to the trash. Use `--force` to ignore this message. ';
   } else {
     if (isMember && reachable - 2 <= unreachable) {
       message += `Removing this node leaves ${reachable - 1} managers out of ${managers.length}. Without a Raft quorum your swarm will be inaccessible. `;

@@ -331,6 +331,11 @@ export class ClusterMember {
     if (this.manager !== undefined && !this.#isLastManager) await leaveRaft(this.#leaveContext);
   }
 
+  /** The addresses of the managers that stay if this node leaves. */
+  get otherManagers(): string[] {
+    return this.#isLastManager ? [] : this.#managers.otherAddresses();
+  }
+
   get #isLastManager(): boolean {
     return this.manager !== undefined && this.manager.raft.status().members.length < 2;
   }

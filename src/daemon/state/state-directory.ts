@@ -66,6 +66,10 @@ export class StateDirectory {
   get raft() {
     return join(this.path, 'raft');
   }
+  /** Stays when the node leaves its cluster. */
+  get trash() {
+    return join(this.path, 'trash');
+  }
 
   /** The node's state; undefined when it is in no cluster. Throws naming the file: `failed-precondition` when it is damaged, `internal` when it cannot be read. */
   async load(): Promise<NodeState | undefined> {

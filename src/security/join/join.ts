@@ -31,6 +31,18 @@ function verifyManager(certificate: { subject: unknown }): Error | undefined {
   }
 }
 
+/** For calls to a manager of the cluster with this root, without a certificate. */
+function anonymousCredentials(rootPEM: string): ReloadingCredentials {
+  const context = createSecureContext({ minVersion: 'TLSv1.3', ca: rootPEM });
+  return new ReloadingCredentials({ context: () => context, rejectionReason: verifyManager });
+}
+
+/** Resolves if a manager of the cluster with this root runs at `address` and has a leader. The caller needs no keys. */
+export async function reachManager(address: string, rootPEM: string): Promise<void> {
+  const credentials = anonymousCredentials(rootPEM);
+  await callOnce('CertificateAuthority', 'GetRoot', address, {}, { credentials, timeout_ms });
+}
+
 /**
  * Joins a cluster through the manager at `address` (host:port). The token contains the root's digest, so an impostor is rejected before the
  * token is sent. Throws the manager's error, `unavailable`, or `invalid-argument` if the token is malformed.
@@ -56,11 +68,7 @@ export async function joinCluster(
     );
   }
   const { requestPEM, keyPEM } = await createSigningRequest();
-  const context = createSecureContext({ minVersion: 'TLSv1.3', ca: rootPEM });
-  const credentials = new ReloadingCredentials({
-    context: () => context,
-    rejectionReason: verifyManager,
-  });
+  const credentials = anonymousCredentials(rootPEM);
   const request = {
     Token: token,
     SigningRequestPEM: requestPEM,

@@ -139,3 +139,8 @@ export async function loadNodeKeyFile(directory: string, unlockKey = ''): Promis
     throw new ShoalError('failed-precondition', what, { cause: error });
   }
 }
+
+/** The cluster's root certificates, which need no unlock key. */
+export function loadRootFile(directory: string): Promise<string> {
+  return readFile(join(directory, rootFile), 'utf8');
+}

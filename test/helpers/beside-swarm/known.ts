@@ -39,6 +39,12 @@ export const knownDifferences: readonly KnownDifference[] = [
     },
   },
   {
+    what: '`swarm leave` on the last manager',
+    why: 'The cluster’s state goes to the trash, and the message says so. Docker erases it',
+    line: /^swarm leave$/,
+    place: /^stderr\[0\]/,
+  },
+  {
     what: '`swarm join` without a token, or with a wrong one',
     why: 'The request is refused without contacting a manager',
     line: /^swarm join \{A\}/,

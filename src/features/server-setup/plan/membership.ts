@@ -15,7 +15,7 @@ export function refuseMember(server: ServerIdentity, { membership = {} }: Server
   if (membership.ControlAvailable) {
     return refuse(
       'it is a manager of another cluster',
-      'See what runs there first. "shoal --context default swarm leave --force" on the server frees it, and deletes that cluster if it has no other manager.',
+      'See what runs there first. "shoal --context default swarm leave --force" on the server frees it, and moves that cluster to the trash if it has no other manager.',
       rootCommand(server, 'shoal service ls'),
     );
   }

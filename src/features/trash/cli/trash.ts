@@ -56,6 +56,6 @@ export const trashEmpty: CommandSpec = {
 
 function printResult(context: CommandContext, verb: string, result: ApiType<TrashResult>): void {
   for (const { Kind, Name, Node } of result.Entries ?? [])
-    context.out.write(`${verb} ${Kind} ${Name}${Node ? ` on ${Node}` : ''}\n`);
+    context.out.write(`${verb} ${Kind === Name ? Name : `${Kind} ${Name}`}${Node ? ` on ${Node}` : ''}\n`);
   printWarnings(context, result);
 }

@@ -1,4 +1,3 @@
-import { complete } from '../../../model/encoding/codec.js';
 import { trashExpiryOf } from '../../../model/trash.js';
 import type { OperationInit, TrashEntry, TrashedObject } from '../../../model/types.js';
 import type { ObjectTypes } from '../../../store/kinds.js';
@@ -63,16 +62,17 @@ function removedWith(all: readonly TrashedObject[], end: number): TrashedObject[
 }
 
 function groupOf(named: TrashedObject, Kind: string, Name: string, objects: TrashedObject[]): TrashGroup {
-  const entry = complete('TrashEntry', {
+  const entry = {
     ID: named.ID,
     Name,
     Kind,
     Stack: named.Stack,
+    Node: '',
     SizeBytes: objects.reduce((sum, { SizeBytes }) => sum + SizeBytes, 0),
     RemovedAt: named.CreatedAt,
     ExpiresAt: trashExpiryOf(objects.at(-1)!.CreatedAt),
     Contents: Kind === 'stack' ? objects.filter(({ Deployment }) => !Deployment).map(trashedNameOf) : [],
-  });
+  };
   return { entry, objects };
 }
 

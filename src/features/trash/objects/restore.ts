@@ -42,12 +42,13 @@ export async function planObjectRestore(
       const all = withPendingOperations(wholeView(view), operations);
       operations.push({ Action: 'create', ID, Network: newNetwork(all, ID, Network.Spec!) });
     }
+    operations.push(removeTrashed(trashed));
   }
   const warnings = needed.map(
     (one) =>
       `${trashedKindOf(one).toLowerCase()} ${originalOf(one).Spec!.Name} was restored too: ${entry.Name} uses it`,
   );
-  return { operations: [...operations, ...objects.map(removeTrashed)], warnings };
+  return { operations, warnings };
 }
 
 const containerOf = (spec: ServiceSpec | null) => spec?.TaskTemplate?.ContainerSpec ?? { Secrets: [], Configs: [] };

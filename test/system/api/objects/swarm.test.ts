@@ -124,7 +124,7 @@ describe('the swarm endpoint', () => {
     api.backend.initCluster();
     assert.match(
       await message('POST', '/swarm/leave'),
-      /^503 .*Removing the last manager erases all current state of the swarm. Use `--force`/,
+      /^503 .*Removing the last manager ends the swarm, and moves its state to the trash. Use `--force`/,
     );
     api.backend.raftMembers.set('b', { leader: false, reachable: true, address: 'b:2377' });
     api.backend.raftMembers.set('c', { leader: false, reachable: false, address: 'c:2377' });

@@ -2,8 +2,11 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { deployment_bytes_max } from '../../../../src/features/stacks/limits.js';
 import { findUnusedImages } from '../../../../src/manager/images/needed-images.js';
+import { stackLabel } from '../../../../src/model/service/stack-label.js';
 import { trash_ms } from '../../../../src/model/trash.js';
+import { encodeTransaction } from '../../../../src/store/transaction-codec.js';
 import { ReleasingCluster } from '../../../helpers/deployments/releasing-cluster.js';
 import { rememberStack } from '../../../helpers/deployments/stack-history.js';
 import { commandIn } from '../../../helpers/suggested-commands.js';
@@ -58,7 +61,8 @@ describe('the trash', () => {
     await deploy('second');
     const nodeOfData = () => [...cluster.store.list('Task')].findLast((one) => one.ServiceName === 'shop_db')!.NodeID;
     const portOfSite = () => cluster.store.byName('Service', 'shop_web')!.Endpoint!.Ports[0]!.PublishedPort;
-    const state = () => [nodeOfData(), portOfSite(), running()];
+    const history = () => [...cluster.store.list('Deployment')].map((one) => [one.Number, one.CreatedAt]);
+    const state = () => [nodeOfData(), portOfSite(), running(), history()];
     const [before, assertSameStack] = [state(), rememberStack(cluster)];
     await run('stack rm shop');
     assert.deepEqual([await entries(), running(), cluster.store.count('Secret')], [['stack:shop'], [], 0]);
@@ -118,6 +122,21 @@ describe('the trash', () => {
     await createSecret('token', 'second');
     assert.match(await run('trash restore web'), /secret key was restored too.*network net was restored too/s);
     assert.deepEqual([running(), secret('key'), secret('token'), await entries()], [['web'], 'first', 'second', []]);
+  });
+
+  it("restores a stack whose configs are larger than an entry of Raft's log", async () => {
+    await deploy('first');
+    const [Labels, Data] = [{ [stackLabel]: 'shop' }, Buffer.alloc(450_000).toString('base64')];
+    for (let at = 0; at < 40; at++) await cluster.api.call('POST', '/configs/create', { Name: `c${at}`, Labels, Data });
+    await run('stack rm shop');
+    const { proposer } = cluster.api.backend;
+    const propose = proposer.propose.bind(proposer);
+    proposer.propose = (transaction) => {
+      assert.ok(encodeTransaction(transaction).length < deployment_bytes_max);
+      return propose(transaction);
+    };
+    await cluster.change('trash restore shop');
+    assert.deepEqual([cluster.store.count('Config'), running(), await entries()], [41, ['shop_db', 'shop_web'], []]);
   });
 
   it('asks for an ID if entries of different kinds have the name, and deletes no stack for the name of a part', async () => {
