@@ -109,9 +109,10 @@ export class GroupPlacement implements GroupState {
       else if (only !== undefined) this.#placeTask(request, this.#bestOf(only, request), placement);
       else if (!this.#staysOnFullNode(request, placement)) free.push(request);
     }
-    if (free.length === 0) return;
-    const picker = this.#picker(free.length);
-    for (const request of free) {
+    const rest = free.filter((request) => !this.#placeForSidecars(request, placement));
+    if (rest.length === 0) return;
+    const picker = this.#picker(rest.length);
+    for (const request of rest) {
       // Replicas that share their volumes follow the first one.
       const only = this.#onlyNodes(request);
       const chosen = only === undefined ? picker.next(this.#preferredNode(request)) : this.#bestOf(only, request);
@@ -258,6 +259,22 @@ export class GroupPlacement implements GroupState {
     if (!isPlaced) this.#unplaced.push(request);
   }
 
+  /** Places the task on a node that suits its sidecars, if they rule out any. Their resources are taken only when they are placed. */
+  #placeForSidecars(request: PlacementRequest, placement: Placement): boolean {
+    if (!request.sidecars?.length) return false;
+    const specs = [this.#group.spec, ...request.sidecars];
+    const sumOf = (key: 'nanoCPUs' | 'memory_bytes') => specs.reduce((sum, spec) => sum + demandOf(spec)[key], 0);
+    const demand = { ...this.#demand, nanoCPUs: sumOf('nanoCPUs'), memory_bytes: sumOf('memory_bytes') };
+    const filters = request.sidecars.flatMap((spec) => eligibilityFilters(spec, this.#nodePool));
+    const nodes = this.#onlyNodes(request) ?? this.#nodeClass.candidates;
+    const suitable = nodes.filter(
+      (one) => one.hasResources(demand) && filters.every((filter) => filter.passes(one, 0)),
+    );
+    const chosen = suitable.length < nodes.length ? this.#bestOf(suitable, request) : undefined;
+    if (chosen !== undefined) this.#placeTask(request, chosen, placement);
+    return chosen !== undefined;
+  }
+
   /** With binpack a successor takes over the room of its predecessor, so that an update does not put another node to use. */
   #staysOnFullNode(request: PlacementRequest, placement: Placement): boolean {
     if (!this.#group.isBinpacked || request.startFirst !== undefined) return false;
@@ -366,9 +383,7 @@ export class GroupPlacement implements GroupState {
     this.#preemption?.roomChanged(chosen);
     this.#running.set(chosen, this.runningOn(chosen) + 1);
     placement.placed.set(request.id, { nodeID: chosen.node.ID, ...assignment });
-    if (this.#group.volumes === undefined) return;
-    const { serviceName, volumes } = this.#group.volumes;
-    this.#volumes.recordPlaced({ serviceName, slot: request.slot ?? 0 }, volumes, chosen.node.ID);
+    if (this.#group.volumes) this.#volumes.recordUnit(this.#group.volumes, request.slot ?? 0, chosen, this.#nodePool);
   }
 
   #presentOn(candidate: Candidate): number {

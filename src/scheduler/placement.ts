@@ -41,6 +41,8 @@ export interface PlacementRequest {
   targetNodeID?: string;
   /** The node to choose among those that are equally good for the spread. */
   preferredNodeID?: string;
+  /** The specs of the tasks that will join it on its node. It goes where they can run too, if there is such a node. */
+  sidecars?: readonly TaskSpec[] | undefined;
   /** The node that has run the replica with this image. It takes the task even while it is low on disk, if no other node does. */
   findFormerNodeID?(): string | undefined;
   /** The node that takes the task whenever it can, whatever the spread. `isAvoided`: tasks of the service fail there. */

@@ -17,6 +17,15 @@ export interface VolumeRequirements {
   nodesWithCopy?(volume: string, slot: number): readonly string[];
   /** How the replica could go on if that node has lost the volume, or is lost itself. */
   wayOut?(volume: string, slot: number, nodeID: string): string | undefined;
+  /** The other replicas that run on one node with this one: its sidecars, or the one whose sidecar it is. */
+  companionsOf?(slot: number): readonly Companion[];
+}
+
+export interface Companion {
+  requirements: VolumeRequirements;
+  slot: number;
+  /** Whether constraints let the unit go to the node. */
+  mayRunOn(node: Node): boolean;
 }
 
 /** One replica of a service. By its name, so that a service that is removed and created again finds its data. */
@@ -51,6 +60,8 @@ export interface VolumeRestriction {
   /** The nodes that have each volume. */
   byVolume: ReadonlyMap<string, readonly Candidate[]>;
   serviceName: string;
+  /** Whether the replica has data there itself, or is about to. */
+  hasHome: boolean;
   /** Whether other replicas run with the data: then it cannot be given up. */
   isInUse: boolean;
   /** See VolumeRequirements. */
@@ -76,8 +87,47 @@ export class VolumeLocations {
     for (const volume of volumes) this.#copyOf(replica, volume).placedOn = nodeID;
   }
 
-  /** The nodes that have the volumes of the replica; undefined if it may start with new ones on any node. */
+  /** The replica is placed, and so are the volumes of its unit, except those that lie elsewhere. */
+  recordUnit(requirements: VolumeRequirements, slot: number, chosen: Candidate, nodePool: NodePool): void {
+    const joining = (requirements.companionsOf?.(slot) ?? []).filter(
+      (one) => this.#ownRestrictionOf(one.requirements, one.slot, nodePool)?.candidates.includes(chosen) !== false,
+    );
+    for (const one of [{ requirements, slot }, ...joining]) {
+      const { serviceName, volumes } = one.requirements;
+      this.recordPlaced({ serviceName, slot: one.slot }, volumes, chosen.node.ID);
+    }
+  }
+
+  /**
+   * The nodes that have the volumes of the replica and its unit; undefined if they may start with new ones on any node. A companion whose data is out
+   * of the unit's reach waits alone: it must not stop the others.
+   */
   restrictionOf(requirements: VolumeRequirements, slot: number, nodePool: NodePool): VolumeRestriction | undefined {
+    let joint = this.#ownRestrictionOf(requirements, slot, nodePool);
+    const others = (requirements.companionsOf?.(slot) ?? []).flatMap((one) => {
+      const other = this.#ownRestrictionOf(one.requirements, one.slot, nodePool);
+      if (other === undefined || other.hasHome) return other ?? [];
+      return { ...other, candidates: other.candidates.filter(({ node }) => one.mayRunOn(node)) };
+    });
+    for (const other of others.sort((a, b) => Number(b.hasHome) - Number(a.hasHome))) {
+      const known = joint;
+      const candidates = other.candidates.filter((candidate) => known?.candidates.includes(candidate) ?? true);
+      if (candidates.length === 0) continue;
+      const byVolume = new Map([...other.byVolume, ...(known?.byVolume ?? [])]);
+      joint = {
+        candidates,
+        byVolume,
+        serviceName: requirements.serviceName,
+        hasHome: known?.hasHome ?? false,
+        isInUse: other.isInUse || Boolean(known?.isInUse),
+        wayOut: wayOutOf(requirements, [...byVolume.keys()], slot),
+        displayName: (volume) => (known?.byVolume.has(volume) ? known : other).displayName(volume),
+      };
+    }
+    return joint;
+  }
+
+  #ownRestrictionOf(requirements: VolumeRequirements, slot: number, nodePool: NodePool): VolumeRestriction | undefined {
     const { serviceName, volumes, displayName = String } = requirements;
     const byVolume = new Map<string, readonly Candidate[]>();
     const homeOf = (volume: string) => this.#homeOf({ serviceName, slot }, volume, nodePool);
@@ -100,9 +150,8 @@ export class VolumeLocations {
     const [first, ...rest] = byVolume.values();
     if (first === undefined) return undefined;
     const candidates = first.filter((candidate) => rest.every((nodes) => nodes.includes(candidate)));
-    const wayOut = (nodeID: string) =>
-      volumes.flatMap((volume) => requirements.wayOut?.(volume, slot, nodeID) ?? [])[0];
-    return { candidates, byVolume, serviceName, isInUse, wayOut, displayName };
+    const wayOut = wayOutOf(requirements, volumes, slot);
+    return { candidates, byVolume, serviceName, hasHome, isInUse, wayOut, displayName };
   }
 
   /**
@@ -157,6 +206,9 @@ export class VolumeLocations {
     return replicas.getOrInsertComputed(slot, () => ({ data: undefined, placedOn: '' }));
   }
 }
+
+const wayOutOf = (requirements: VolumeRequirements, volumes: readonly string[], slot: number) => (nodeID: string) =>
+  volumes.flatMap((volume) => requirements.wayOut?.(volume, slot, nodeID) ?? [])[0];
 
 function nodeOf({ data, placedOn }: VolumeCopy, nodePool: NodePool): Candidate | undefined {
   return nodePool.get(data?.nodeID ?? '') ?? data?.removedNode ?? nodePool.get(placedOn);

@@ -4,7 +4,7 @@ import type { RequestFinder } from './feature-planning.js';
 import type { PublishedPorts } from './networking/endpoint.js';
 import type { IPAllocator } from './networking/ip-allocator.js';
 import type { ClusterNodes } from './placement/cluster-nodes.js';
-import type { CompanionTasks } from './placement/companion-tasks.js';
+import type { SidecarUnits } from './placement/sidecar-units.js';
 import type { PlanBuilder } from './plan/plan-builder.js';
 import type { SilencedTasks } from './restarts/silenced-tasks.js';
 
@@ -18,7 +18,7 @@ export interface ReconcileContext {
   random: Random;
   nodes: ClusterNodes;
   silenced: SilencedTasks;
-  companions: CompanionTasks;
+  units: SidecarUnits;
   ports: PublishedPorts;
   addresses: IPAllocator;
   supersededTaskIDs: ReadonlySet<string>;

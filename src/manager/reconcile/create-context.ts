@@ -6,7 +6,7 @@ import { PublishedPorts } from './networking/endpoint.js';
 import { IPAllocator } from './networking/ip-allocator.js';
 import { requestFindersOf } from './networking/visitor-requests.js';
 import { ClusterNodes } from './placement/cluster-nodes.js';
-import { CompanionTasks } from './placement/companion-tasks.js';
+import { SidecarUnits } from './placement/sidecar-units.js';
 import { PlanBuilder } from './plan/plan-builder.js';
 import { SilencedTasks } from './restarts/silenced-tasks.js';
 
@@ -26,7 +26,7 @@ export function createReconcileContext(
     random,
     nodes: new ClusterNodes(view, nodesWithinCapacity),
     silenced: new SilencedTasks(view, now),
-    companions: new CompanionTasks(view),
+    units: new SidecarUnits(view),
     ports: new PublishedPorts(view),
     addresses: new IPAllocator(view, now),
     supersededTaskIDs: supersededTaskIDs(view),

@@ -26,7 +26,7 @@ import { overlappingRuns } from './slots/scheduled-runs.js';
  * | why a task with a node does not start yet (desired state `ready`) | restarts/release-tasks.ts |
  * | whether a service waits for others before its first start | placement/dependencies.ts |
  * | which task of another service a task runs beside, to share its network | placement/shared-namespaces.ts |
- * | whether a task moves to the data of one that would share its network | placement/waiting-companions.ts |
+ * | which slots are placed as one unit, and whether a task moves to its sidecar's data | placement/sidecar-units.ts, placement/join-unit.ts |
  * | whether a service restarts because another one was updated | updates/restart-after-updates.ts |
  * | why a task has no node (state `pending`; with `Status.Err` and `.Reasons`) | placement/placement.ts; the filters are in src/scheduler |
  * | which tasks make room for one with a higher priority | placement/priorities.ts |

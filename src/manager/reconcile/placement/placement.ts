@@ -40,7 +40,6 @@ import { recentFailures } from './recent-failures.js';
 import { awaitingNamespaces, namespaceTask } from './shared-namespaces.js';
 import { awaitedChangeOf, type ChangeGroup, groupsWithChanges } from './volume-changes.js';
 import { VolumePlacement } from './volumes.js';
-import { isLocationProvisional, nodeOfCompanions } from './waiting-companions.js';
 import { nodeOfWrittenFile } from './written-files.js';
 
 type Group = PlacementGroup & ChangeGroup;
@@ -69,7 +68,7 @@ export function placeTasks(context: ReconcileContext, reconcilers: readonly Serv
   for (const reconciler of reconcilers) groups.push(...groupsOf(reconciler, unplacedTasks, volumes));
   if (groups.length === 0) return;
   const { placed, unplaced, awaitingRoom } = placeGroups(context, groups, volumes);
-  const assigned = new Map<string, Task[]>(); // by node
+  const nodeIDs = new Set<string>();
   for (const [id, place] of placed) {
     const unplacedTask = unplacedTasks.get(id)!;
     const { task, reconciler, runningTask } = unplacedTask;
@@ -79,7 +78,7 @@ export function placeTasks(context: ReconcileContext, reconcilers: readonly Serv
       leavePending(context, unplacedTask, attachments.why, stopsFirst);
       continue;
     }
-    assigned.getOrInsert(place.nodeID, []).push(task);
+    nodeIDs.add(place.nodeID);
     // Set even if the update order is stop-first now: it may change, and both tasks cannot run.
     const stopFirstReason =
       runningTask === undefined
@@ -118,16 +117,14 @@ export function placeTasks(context: ReconcileContext, reconcilers: readonly Serv
       context.plan.setStatus(task, status);
     }
   }
-  for (const [id, found] of unplaced) {
+  for (const [id, why] of unplaced) {
     const unplacedTask = unplacedTasks.get(id)!;
-    const { task, reconciler, runningTask, namespaceTask: joined } = unplacedTask;
-    const isProvisional = joined && isLocationProvisional(context.view, task, joined, found, assigned);
-    const why = isProvisional ? awaitingNamespaces(joined.ServiceName) : found;
+    const { task, reconciler, runningTask } = unplacedTask;
     if (awaitingRoom.has(id) && awaitsNodeUntil(task) > context.now) reconciler.wakeAt(awaitsNodeUntil(task));
     const stopsFirst = runningTask !== undefined && !awaitingRoom.has(id) && mustRelocate(reconciler, runningTask);
     leavePending(context, unplacedTask, withPreemptor(context, task, why), stopsFirst);
   }
-  for (const nodeID of assigned.keys()) context.plan.checkNode(context.view.get('Node', nodeID)!);
+  for (const nodeID of nodeIDs) context.plan.checkNode(context.view.get('Node', nodeID)!);
 }
 
 /** Groups that may use a node which is closed to all others have a pool of their own, and take room on that node alone. */
@@ -191,18 +188,16 @@ function groupsOf(
       }
       unplacedTask.former = formerUser(reconciler, slot, task);
       unplacedTasks.set(task.ID, unplacedTask);
-      const followed =
-        runningTask && !task.VolumeChangeID ? nodeOfCompanions(reconciler, slot, runningTask) : undefined;
       bySpec.getOrInsert(spec, []).push({
         id: task.ID,
         slot: slot.number,
         targetNodeID: reconciler.isGlobal
           ? slot.nodeID
           : (unplacedTask.namespaceTask?.NodeID ??
-            followed ??
             nodeOfTakeover(reconciler, slot.number) ??
             nodeOfWrittenFile(reconciler, task)),
         preferredNodeID: newTask?.preferredNodeID ?? nodeBeforeStop(reconciler, slot),
+        sidecars: sidecarSpecsOf(reconciler, slot),
         findFormerNodeID: () => nodeWithImage(slot, spec),
         findHomeNodeID: (isAvoided) => nodeOfRestart(slot, unplacedTask.former, isAvoided),
         replaces: runningTask ?? (newTask && slot.stopping.findLast((one) => !isBeingMoved(one))), // that is not waited for
@@ -225,6 +220,11 @@ function groupsOf(
       ...(isOneOff && { priority: Number.MIN_SAFE_INTEGER }), // it displaces no task
     })),
   );
+}
+
+function sidecarSpecsOf({ context, service }: ServiceReconciler, slot: Slot): TaskSpec[] | undefined {
+  const [main, ...sidecars] = context.units.unitOf(service.Spec?.Name ?? '', slot.number);
+  return main?.service.ID === service.ID ? sidecars.map((one) => one.service.Spec!.TaskTemplate!) : undefined;
 }
 
 function recoveryHold({ service }: ServiceReconciler): Explanation | undefined {

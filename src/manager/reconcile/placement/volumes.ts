@@ -10,9 +10,9 @@ import { labelledDirectoriesOf } from '../../../model/volume/directories.js';
 import { hostMountsOf } from '../../../model/volume/host-mounts.js';
 import { isSameDriver } from '../../../model/volume/requests.js';
 import { isGeneratedName, requestedDriverOf, requestedStorageOf } from '../../../model/volume/storage.js';
-import { Candidate } from '../../../scheduler/nodes.js';
+import { Candidate, NodePool } from '../../../scheduler/nodes.js';
 import type { NodeExclusion, PlacementGroup, PlacementRequest } from '../../../scheduler/placement.js';
-import { VolumeLocations, type VolumeRequirements } from '../../../scheduler/volume-locations.js';
+import { type Companion, VolumeLocations, type VolumeRequirements } from '../../../scheduler/volume-locations.js';
 import { mountsOfCompanions } from '../../volumes/companions.js';
 import { mustHaveData } from '../../volumes/emptied-volumes.js';
 import { hostDirectoriesOf, keepsReplicasApart, replicasShare, usesDirectory } from '../../volumes/host-directories.js';
@@ -44,6 +44,7 @@ export type VolumeGroup = Pick<PlacementGroup, 'requests' | 'volumes' | 'exclusi
 /** What volumes mean for the tasks that one plan places. Nothing is looked up before it is needed: most plans place no task with a volume. */
 export class VolumePlacement {
   readonly #hostPaths = new Map<ServiceReconciler, HostPathPlacement>();
+  readonly #ofCompanions = new Map<Service, VolumeRequirements>();
   #advisers: RecoveryAdviser[] | undefined;
   #companions: ReadonlyMap<string, readonly Mount[]> | undefined;
   #implicit: ReadonlyMap<string, readonly Mount[]> | undefined;
@@ -78,7 +79,7 @@ export class VolumePlacement {
     const unreported = this.#unreportedExclusion(reconciler, mounts);
     if (unreported) return [{ requests, exclusions: [unreported] }];
     if (mounts.length === 0 && !this.hostPathsOf(reconciler)) return [{ requests }];
-    const volumes = this.#requirementsOf(reconciler, spec, mounts);
+    const volumes = this.#unitRequirementsOf(reconciler.service, spec);
     if (!mounts.some(isTemplatedMount))
       return [{ requests, volumes, exclusions: this.exclusionsOf(reconciler, spec, 0) }];
     const groups = new Map<string, VolumeGroup & { requests: PlacementRequest[] }>();
@@ -145,6 +146,18 @@ export class VolumePlacement {
     return [...expected, ...(this.implicitMounts.get(task.ServiceName) ?? []).map(({ Source }) => Source)]
       .map((name) => view.volumeOn(nodeID, name))
       .flatMap((volume) => (mustHaveData(view, volume) ? volume.Description! : []));
+  }
+
+  /** The nodes that have the data of the slot's unit; none if it has no data. */
+  nodesWithData({ service, taskTemplate }: ServiceReconciler, slot: number): Node[] {
+    const requirements = this.#unitRequirementsOf(service, taskTemplate);
+    if (requirements === undefined) return [];
+    const restriction = this.locations().restrictionOf(
+      requirements,
+      slot,
+      new NodePool(this.context.view.list('Node')),
+    );
+    return restriction?.candidates.map(({ node }) => node) ?? [];
   }
 
   /** Where the data of all local volumes lies. */
@@ -222,19 +235,44 @@ export class VolumePlacement {
   #mountsOf({ service }: ServiceReconciler, spec: TaskSpec): Mount[] {
     const { Name = '', Labels = {} } = service.Spec ?? {};
     if (volumePlacementOf(Labels) === 'ignore') return [];
-    this.#companions ??= mountsOfCompanions(this.context.view, this.implicitMounts);
-    return [...namedMountsOf(spec), ...(this.#companions.get(Name) ?? [])];
+    return [...namedMountsOf(spec), ...this.#indirectMountsOf(Name)];
   }
 
-  /** The volumes whose data may lie on one node; undefined if there are none. A global service has its own on each node. */
-  #requirementsOf(
-    { service, isGlobal }: ServiceReconciler,
-    spec: TaskSpec,
-    mounts: readonly Mount[],
-  ): VolumeRequirements | undefined {
+  #indirectMountsOf(serviceName: string): readonly Mount[] {
+    this.#companions ??= mountsOfCompanions(this.context.view, this.implicitMounts);
+    return this.#companions.get(serviceName) ?? [];
+  }
+
+  /** Undefined if no volume decides where the tasks go. A global service has its own on each node. */
+  #unitRequirementsOf(service: Service, spec: TaskSpec): VolumeRequirements | undefined {
+    if (!tracksData(service)) return undefined;
+    const own = this.#requirementsOf(service, spec);
+    const { serviceName } = own;
+    const hasSidecarMounts = this.#indirectMountsOf(serviceName).length > 0;
+    if (own.volumes.length === 0 && !hasSidecarMounts) return undefined;
+    const companionsOf = (slot: number): Companion[] => {
+      const unit = this.context.units.unitOf(serviceName, slot);
+      return unit
+        .filter((one) => tracksData(one.service) && !(one.service.Spec!.Name === serviceName && one.slot === slot))
+        .map((one) => {
+          const [mainSpec, ownSpec] = [unit[0]!, one].map((member) => member.service.Spec!.TaskTemplate!);
+          return {
+            requirements: this.#ofCompanions.getOrInsertComputed(one.service, () =>
+              this.#requirementsOf(one.service, ownSpec!),
+            ),
+            slot: one.slot,
+            mayRunOn: (node) => nodesSatisfying(nodesSatisfying([node], mainSpec), ownSpec).length > 0,
+          };
+        });
+    };
+    return { ...own, companionsOf };
+  }
+
+  /** The service's own volumes whose data may lie on one node. */
+  #requirementsOf(service: Service, spec: TaskSpec): VolumeRequirements {
     const { view } = this.context;
-    if (isGlobal) return undefined;
     const { Name: serviceName = '', Labels = {} } = service.Spec ?? {};
+    const mounts = [...namedMountsOf(spec), ...(this.implicitMounts.get(serviceName) ?? [])];
     const asksForLocal = (mount: Mount) => requestedStorageOf(mount) === 'local' && !isSharedByHand(view, mount);
     const local = new Set(mounts.filter(asksForLocal).map(({ Source }) => Source));
     // Whatever the service asks for, its tasks have written to what their nodes had.
@@ -242,7 +280,6 @@ export class VolumePlacement {
     const volumes = [...new Set(mounts.map(({ Source }) => Source))].filter(
       (one) => local.has(one) || hasLocalData(one),
     );
-    if (volumes.length === 0) return undefined;
     const finderOf = (source: string) =>
       oncePerSlot(source, (slot) => copiesFor(view, source, { serviceName, slot }, spec).map(({ NodeID }) => NodeID));
     const finders = new Map([...local].map((source) => [source, finderOf(source)]));

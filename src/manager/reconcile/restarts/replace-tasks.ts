@@ -2,10 +2,10 @@ import { isTaskReady } from '../../../model/task/readiness.js';
 import { hasExited } from '../../../model/task/restart-policy.js';
 import type { Task } from '../../../model/types.js';
 import { isHeldNeedlessly } from '../../volumes/overlap.js';
+import { isAwayFromUnit, joinUnit } from '../placement/join-unit.js';
 import { isBeingMoved } from '../placement/rebalancing.js';
 import { hasLostNamespaces } from '../placement/shared-namespaces.js';
 import { mayUseItsNode } from '../placement/volume-changes.js';
-import { followCompanions, nodeOfCompanions } from '../placement/waiting-companions.js';
 import { isPaused } from '../policy.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import { isEligibleNode } from '../slots/global.js';
@@ -34,7 +34,7 @@ export function replaceTasks(reconciler: ServiceReconciler, slot: Slot): void {
       if (slot.live.length === 0) reconciler.createTask(slot, { replaces: task });
     } else if (mustRelocate(reconciler, task)) relocateTask(reconciler, slot, task);
     else if (isBeingMoved(task)) moveTask(reconciler, slot, task);
-    else followCompanions(reconciler, slot, task);
+    else joinUnit(reconciler, slot, task);
   }
 }
 
@@ -129,7 +129,7 @@ function hasSuccessor(reconciler: ServiceReconciler, slot: Slot, task: Task): bo
 /** Whether the task has the service's present spec and may stay on its node. */
 function isKept(reconciler: ServiceReconciler, slot: Slot, task: Task): boolean {
   if (reconciler.isNew(task)) return true;
-  if (isBeingMoved(task) || nodeOfCompanions(reconciler, slot, task) !== undefined) return false;
+  if (isBeingMoved(task) || (isTaskRunning(task) && isAwayFromUnit(reconciler, slot, task))) return false;
   return !isTaskEnded(task) && reconciler.specMatch.isUpToDate(task) && !mustRelocate(reconciler, task);
 }
 

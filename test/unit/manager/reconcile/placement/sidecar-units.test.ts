@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { ReconcileQueue } from '../../../../../src/manager/controllers/services/reconcile-queue.js';
-import type { ServiceSpecInit } from '../../../../../src/model/types.js';
+import type { MountInit, ServiceSpecInit } from '../../../../../src/model/types.js';
 import { mounting, VolumeHarness, volumeMount } from '../../../../helpers/manager/volume-harness.js';
 
 describe('a service that runs before another one comes to share its network, with data on another node', () => {
@@ -163,14 +163,101 @@ describe('a service that runs before another one comes to share its network, wit
     assert.deepEqual([cluster.tasks('vpn').length, places()], [4, [['node1', 'node2'], []]]);
   });
 
-  it('stays if a third one has its data elsewhere', () => {
-    for (const node of ['node1', 'node3']) {
-      const id = start();
-      cluster.createVolume(node, 'logs');
-      share('logger', 'logs');
+  it('stays if a third one has its data there', () => {
+    const id = start();
+    cluster.createVolume('node1', 'logs');
+    share('logger', 'logs');
+    share('db', 'data');
+    cluster.settle();
+    assert.deepEqual([liveIDs(), cluster.nodesOf('logger')], [[id], ['node1']]);
+    cluster.report(cluster.running('vpn')[0]!, 'failed');
+    cluster.settle();
+    assert.deepEqual([places(), cluster.nodesOf('logger')], [[['node1'], []], ['node1']]);
+    assert.match(cluster.reasonsOf('db')[0]!, /^waits for node2, which has the volume data/);
+  });
+
+  for (const other of ['cache', 'logger']) {
+    it(`moves there with a second sidecar, ${other}, whose volume is new`, () => {
+      start();
+      share(other, 'new');
       share('db', 'data');
       cluster.settle();
-      assert.deepEqual(liveIDs(), [id]);
-    }
+      assert.deepEqual([places(), cluster.nodesOf(other)], [[['node2'], ['node2']], ['node2']]);
+      assert.deepEqual([...cluster.engine('node1').keys()], []);
+    });
+  }
+
+  it('moves there for the sidecar of its sidecar', () => {
+    start();
+    const sharing = (lender: string, Mounts: MountInit[] = []) => ({
+      TaskTemplate: { ContainerSpec: { Image: 'db:1', Mounts, OptionLabels: { 'shoal.pid': `service:${lender}` } } },
+    });
+    cluster.create('agent', 1, sharing('vpn'));
+    cluster.create('db', 1, sharing('agent', [volumeMount('data')]));
+    cluster.settle();
+    assert.deepEqual(places(), [['node2'], ['node2']]);
+  });
+
+  for (const [what, change] of Object.entries({
+    'scaled up': () => cluster.scale('vpn', 3),
+    updated: () => cluster.setImage('vpn', 'vpn:2'),
+  })) {
+    it(`gives the other one no empty volume if it has data itself, and is ${what} at the same time`, () => {
+      start(mounting([volumeMount('keys')]));
+      cluster.settle();
+      change();
+      share('db', 'data');
+      cluster.settle();
+      assert.ok(!cluster.engine('node1').has('data') && !cluster.engine('node3').has('data'));
+      assert.equal(cluster.running('vpn')[0]!.NodeID, 'node1');
+    });
+  }
+
+  it('is restarted although its constraints keep it from that data', () => {
+    start({ TaskTemplate: { Placement: { Constraints: ['node.id==node1'] } } });
+    share('db', 'data');
+    cluster.settle();
+    cluster.report(cluster.running('vpn')[0]!, 'failed');
+    cluster.settle();
+    assert.deepEqual(places(), [['node1'], []]);
+  });
+});
+
+describe('a service that is created together with its sidecar', () => {
+  const OptionLabels = { 'shoal.network-mode': 'service:vpn' };
+  let cluster: VolumeHarness;
+  beforeEach(() => {
+    cluster = new VolumeHarness();
+    cluster.addNodes(3);
+  });
+
+  for (const node of ['node1', 'node2', 'node3']) {
+    it(`starts on ${node} if a constraint of the sidecar allows no other`, () => {
+      cluster.create('vpn', 1);
+      const Placement = { Constraints: [`node.id==${node}`] };
+      cluster.create('db', 1, { TaskTemplate: { ContainerSpec: { Image: 'db:1', OptionLabels }, Placement } });
+      cluster.settle();
+      assert.deepEqual([cluster.nodesOf('db'), cluster.tasks('vpn').length], [[node], 1]);
+    });
+  }
+
+  it('starts where there is room for both', () => {
+    const Resources = { Reservations: { NanoCPUs: 3e9 } };
+    cluster.create('large', 2, { TaskTemplate: { Resources } });
+    cluster.create('small', 3, { TaskTemplate: { Placement: { Constraints: ['node.id==node3'] } } });
+    cluster.settle();
+    cluster.create('vpn', 1);
+    cluster.create('db', 1, { TaskTemplate: { ContainerSpec: { Image: 'db:1', OptionLabels }, Resources } });
+    cluster.settle();
+    assert.equal(cluster.nodesOf('db').length, 1);
+  });
+
+  it('starts all replicas on one node if those of the sidecar share a volume', () => {
+    cluster.create('vpn', 2);
+    const ContainerSpec = { Image: 'db:1', Mounts: [volumeMount('data')], OptionLabels };
+    cluster.create('db', 2, { Labels: { 'shoal.volume.placement': 'shared' }, TaskTemplate: { ContainerSpec } });
+    cluster.settle();
+    const nodes = [...cluster.nodesOf('vpn'), ...cluster.nodesOf('db')];
+    assert.deepEqual([nodes.length, new Set(nodes).size, cluster.tasks('vpn').length], [4, 1, 2]);
   });
 });
