@@ -223,6 +223,7 @@ describe('PostgreSQL under pgbench, with a standby copy', function () {
       const listed = await run('service ps --no-trunc db');
       return message.test(listed) ? undefined : listed;
     });
+    await run(`node update --label-add shoal.powered-off=${new Date().toISOString()} ${source.name}`);
     const [, output] = await Promise.all([servedAnew(), run('volume promote data')]);
     assert.match(output, /Promoted the copy of data on node\d .* at most .* of writes are lost/);
     const lost = await checkPromotion(target);

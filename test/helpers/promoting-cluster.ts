@@ -1,5 +1,6 @@
 import { workOf } from '../../src/features/volume-data/changes/progress.js';
 import { updateIfUnchanged } from '../../src/manager/replicated-store/optimistic-updates.js';
+import { outageOf } from '../../src/model/node/powered-off.js';
 import type { VolumeCopy, VolumeCopyInit } from '../../src/model/types.js';
 import { copyLabel, copyVolumeName } from '../../src/model/volume/copies.js';
 import { MovingCluster } from './moving-cluster.js';
@@ -31,6 +32,14 @@ export class PromotingCluster extends MovingCluster {
 
   setState(node: string, State: 'ready' | 'down'): void {
     this.observeNode(node, { Status: { State } });
+  }
+
+  /** The node goes down, and its owner confirms that it is off. */
+  powerOff(name: string): void {
+    this.setState(name, 'down');
+    const node = this.backend.view.get('Node', this.nodeID(name))!;
+    const Labels = { ...node.Spec?.Labels, 'shoal.powered-off': outageOf(node) };
+    this.commit(updateIfUnchanged('Node', { ...node, Spec: { ...node.Spec, Labels } }));
   }
 
   /** Takes a promotion, or a restore whose copy is filled, to the phase `installing`. */

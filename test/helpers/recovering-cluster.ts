@@ -179,6 +179,12 @@ export class RecoveringCluster extends ApiFixture {
     this.settle();
   }
 
+  /** The node crashes, and its owner confirms that it is off. */
+  powerOff(id = 'node1'): void {
+    this.crash(id);
+    this.nodes.confirmOff(id);
+  }
+
   /** The machine joins again with an empty disk, as the node `new`. */
   reinstall(Hostname = 'node1'): void {
     this.crash(Hostname);

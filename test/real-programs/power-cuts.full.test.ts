@@ -110,6 +110,7 @@ describe('a power cut that loses unflushed writes', function () {
   it('keeps a standby copy', async () => {
     await addStandby(manager);
     await Promise.all([worker.crash(), cutPower(manager)]);
+    await runWhenPossible(`node update --label-add shoal.powered-off=${new Date().toISOString()} ${worker.name}`);
     await runWhenPossible('volume promote data');
     await assertData(manager);
   });

@@ -229,6 +229,7 @@ describe('anonymous volumes and host directories, with real engines and restic',
     await run('volume restore --force --node node1 only');
     assert.equal(await inTask('only', 1, 'cat /files/file'), 'saved');
     assert.equal(await onHost(1, `stat -c %u:%a ${own('only')}`), '33:750');
+    await run(`node update --label-add shoal.powered-off=${new Date().toISOString()} node2`);
     await run('volume promote copied');
     assert.equal(await inTask('copied', 1, 'cat /db/tables/rows'), 'copied');
   });

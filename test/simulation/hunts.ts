@@ -19,7 +19,7 @@ import { proxyMutants } from './cluster/proxies/mutants.js';
 import { restartMutants } from './cluster/restarts/mutants.js';
 import { backupMutants, copyMutants, failoverMutants } from './cluster/volume-copies/mutants.js';
 import { neighbourMutants, volumeMoveMutants } from './cluster/volume-moves/mutants.js';
-import { volumeMutants } from './cluster/volume-mutants.js';
+import { soleWriterMutants, volumeMutants } from './cluster/volume-mutants.js';
 import { withoutManagersMutants } from './cluster/without-managers/mutants.js';
 import type { Mutant } from './mutants.js';
 import { raftMutants } from './raft/mutants.js';
@@ -48,6 +48,7 @@ export const hunts: Record<string, Hunt> = {
   'mass-silence': { mutants: massSilenceMutants, source: 'src', seeds: 10, scenario: 'mass-silence' },
   'one-off': { mutants: oneOffMutants, source: 'src', seeds: 20, scenario: 'one-off' },
   leases: { mutants: leaseMutants, source: 'src', seeds: 20, scenario: 'leases' },
+  'sole-writer': { mutants: soleWriterMutants, source: 'src', seeds: 20, scenario: 'sole-writer' },
   proxies: { mutants: proxyMutants, source: 'src', seeds: 20, scenario: 'proxies' },
   restarts: { mutants: restartMutants, source: 'src', seeds: 20, scenario: 'restarts' },
   'without-managers': { mutants: withoutManagersMutants, source: 'src', seeds: 12, scenario: 'without-managers' },

@@ -19,6 +19,7 @@ import { readinessStories } from './cluster/readiness/stories.js';
 import { simulateRestarts } from './cluster/restarts/scenario.js';
 import { simulateCluster } from './cluster/scenario.js';
 import { simulateSchedules } from './cluster/schedules.js';
+import { simulateSoleWriter } from './cluster/sole-writer.js';
 import { simulateStories } from './cluster/stories.js';
 import { inWorld } from './cluster/turns.js';
 import { simulateUpgradeAll } from './cluster/upgrade-all/scenario.js';
@@ -50,6 +51,7 @@ export const scenarios = {
   rebalancing: inWorld(simulateCluster('rebalancing')),
   features: inWorld(simulateFeatures),
   leases: inWorld(simulateLeases),
+  'sole-writer': inWorld(simulateSoleWriter),
   'mass-silence': inWorld(simulateMassSilence),
   moves: inWorld(simulateMoves),
   'one-off': inWorld(simulateOneOffTasks),

@@ -50,6 +50,7 @@ async function list(api: Api, context: RequestContext): Promise<void> {
   for (const task of candidateTasks(view, services, nodes)) {
     if (!filters.matches('desired-state', task.DesiredState)) continue;
     if (isNetworkAttachment(task)) continue; // Docker shows tasks of services only
+    if (task.DesiredState === 'remove' && view.get('Node', task.NodeID)?.Status?.State === 'down') continue; // kept only for its successors
     if (task.OneOff && nodes === undefined) continue; // proxies and monitors that discover tasks must not find it
     if (services !== undefined && !services.has(task.ServiceID)) continue;
     if (nodes !== undefined && !nodes.has(nodeOf(task))) continue;

@@ -1,4 +1,5 @@
 import { withHostPaths } from '../../manager/volumes/shown-text.js';
+import { isUnconfirmed, powerOffCommand } from '../../manager/volumes/sole-writer.js';
 import { copiesToContinueFrom, isPromotable } from '../../manager/volumes/standby.js';
 import { ShoalError } from '../../model/errors.js';
 import { abbreviatedList, nodeDisplayName, nodeNameByID } from '../../model/node/node-names.js';
@@ -18,9 +19,15 @@ function newestStandbys(view: View, nodeID: string, names?: readonly string[]): 
   return [...new Set(newest)].filter((copy) => copy !== undefined);
 }
 
-function offerOf(view: View, copy: VolumeCopy): string {
+/** `isRemoved`: its source node, by the request that gets this response. */
+function offerOf(view: View, copy: VolumeCopy, isRemoved = false): string {
   const names = volumeNamesOf(copy).map((name) => withHostPaths(view, name));
-  return `${nodeNameByID(view, copy.NodeID)} has a standby copy of ${abbreviatedList(names)} from ${shortTime(copy.StateAt)}. To continue from it: shoal volume promote --copy ${copy.ID} ${names[0]}`;
+  const source = view.get('Node', copy.SourceNodeID);
+  const first =
+    !isRemoved && isUnconfirmed(view, source)
+      ? ` once you have powered off ${nodeDisplayName(source)}: ${powerOffCommand(view, source)} &&`
+      : ':';
+  return `${nodeNameByID(view, copy.NodeID)} has a standby copy of ${abbreviatedList(names)} from ${shortTime(copy.StateAt)}. To continue from it${first} shoal volume promote --copy ${copy.ID} ${names[0]}`;
 }
 
 /** Throws `failed-precondition` if tasks would start with empty volumes while a copy of their data is at hand. */
@@ -46,7 +53,7 @@ function copiesOn(view: View, { ID }: Node): { fed: VolumeCopy[]; single: Volume
 export function copyWarningsOfRemoval(view: View, node: Node): string[] {
   const [name, { fed, single }] = [nodeDisplayName(node), copiesOn(view, node)];
   return [
-    ...newestStandbys(view, node.ID).map((copy) => offerOf(view, copy)),
+    ...newestStandbys(view, node.ID).map((copy) => offerOf(view, copy, true)),
     fed.length > 0 &&
       `${name} had standby copies of ${namesIn(view, fed)}: new copies are created if another node can take them`,
     single.length > 0 &&

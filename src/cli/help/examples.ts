@@ -240,7 +240,8 @@ export const commandExamples: Readonly<Record<string, Readonly<Record<string, st
   'shoal volume move': { 'Move a database and its volume to node3': 'shoal volume move db-data node3' },
   'shoal volume promote': {
     'Show how much data a failover would lose': 'shoal volume promote --dry-run db-data',
-    'Fail over to a standby copy; writes since its last update are lost': 'shoal volume promote db-data',
+    'Fail over to a standby copy once its lost node is confirmed to be off; writes since its last update are lost':
+      'shoal volume promote db-data',
   },
   'shoal volume restore': {
     "Replace a volume's data with the newest good backup": 'shoal volume restore db-data',

@@ -3,6 +3,7 @@ import { sharesCredentials } from '../../api/services/registry-auth.js';
 import { taskTemplateOf } from '../../manager/reconcile/service-reconciler.js';
 import { validateSpecAndTemplates } from '../../manager/services/write-service.js';
 import { hasRun } from '../../manager/volumes/replica-data.js';
+import { futureTask } from '../../manager/volumes/service-data.js';
 import { complete } from '../../model/encoding/codec.js';
 import { ShoalError } from '../../model/errors.js';
 import { isSchedulable } from '../../model/node/availability.js';
@@ -21,7 +22,6 @@ import { type View, wholeView } from '../../store/view.js';
 import type { ProcessRequest } from '../task-access/process/process-client.js';
 import { mergeVariables } from '../task-access/process/variables.js';
 import { selectService } from '../task-access/select-task.js';
-import { futureTask } from '../volume-data/mounts/left-out.js';
 import type { VolumeMode } from './terms.js';
 import { type DataAccess, planDataAccess } from './volumes.js';
 

@@ -6,6 +6,7 @@ import type { ServiceSpec } from '../../model/types.js';
 import { parseBytes, parseDuration } from '../../model/units.js';
 import { copierLabel, copyLabel, generationLabel, protectionLabel } from '../../model/volume/copies.js';
 import { volumeDirectoriesLabel } from '../../model/volume/directories.js';
+import { copiesLabelName } from '../../model/volume/failover.js';
 
 const bytesPerSecond = expecting('a size such as 50M, at least 64K; or 0 for no limit', (text) => {
   const rate = parseBytes(text.replace(/\/s$/, ''));
@@ -37,7 +38,7 @@ export const volumeDataLabels = {
     default: '80M',
     guide: 'volumes.md#move-a-volume-to-another-node',
   }),
-  copies: labelRow('shoal.volume.copies', integerFrom(0, 3), {
+  copies: labelRow(copiesLabelName, integerFrom(0, 3), {
     flag: 'volume-copies',
     help: "Number of other nodes that keep a standby copy of the service's local volumes",
     default: '0',

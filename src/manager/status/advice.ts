@@ -46,6 +46,8 @@ export const adviceByCode: Readonly<Partial<Record<ReasonCode, string>>> = {
   'volume-unshared': volumeAdvice,
   'volume-different': volumeAdvice,
   'volume-in-use': 'Two containers must not write to the same volume concurrently.',
+  'writer-unconfirmed':
+    'Bring the node back, or power it off and run that command. If the application supports several instances on its shared storage, set the label shoal.volume.overlap=allow.',
   'lease-held': 'The task starts when the previous task has stopped or its lease has expired.',
   'lease-unanswered': "The task's node must be able to reach a quorum of managers.",
   'lease-unguarded': "Run the node's daemon as root on the host, or exclude the node with a placement constraint.",

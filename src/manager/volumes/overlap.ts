@@ -17,13 +17,20 @@ import {
 import { requestedStorageOf, storageOf } from '../../model/volume/storage.js';
 import { type View, wholeView } from '../../store/view.js';
 import { hostPathOn, usesDirectory } from './host-directories.js';
+import { type DataMount, futureTask } from './service-data.js';
+import { commonSoleData, soleDataOf } from './sole-writer.js';
 import { expandedMount, namedMountsOf, namedVolumesOf } from './task-volumes.js';
 
 const reasonFor = (volume: string) =>
   `two tasks must not use the writable local ${describeSource(volume)} concurrently`;
 
+const soleReasonFor = ({ source, isShared }: DataMount) =>
+  `two tasks must not use the ${isShared ? 'shared' : 'replicated'} ${describeSource(source)} concurrently`;
+
 /** Why the successor may start only once the other task of its slot has ended; '' if their volumes do not demand that. */
 export function overlapReason(view: View, successor: Task, other: Task | undefined): string {
+  const sole = other && commonSoleData(view, successor, other);
+  if (sole) return soleReasonFor(sole);
   if (other?.NodeID !== successor.NodeID || !successor.Spec?.ContainerSpec?.Mounts.length) return '';
   // The node goes by the labels that the task was created with.
   const labels = view.get('Service', successor.ServiceID)?.Spec?.Labels ?? {};
@@ -147,10 +154,13 @@ export function overlapWarnings(view: View, spec: ServiceSpec): string[] {
     ...(spec.UpdateConfig?.Order === 'start-first' ? ['updates'] : []),
     ...(spec.RollbackConfig?.Order === 'start-first' ? ['rollbacks'] : []),
   ];
-  const volume = affected.length === 0 || isJob(spec.Mode) ? undefined : exclusiveVolumeOf(view, spec);
-  if (volume === undefined) return [];
+  if (affected.length === 0 || isJob(spec.Mode)) return [];
+  const volume = exclusiveVolumeOf(view, spec);
+  const shared = soleDataOf(view, futureTask(spec, 1), spec).find(({ isShared, isWritable }) => isShared && isWritable);
+  const why = volume === undefined ? shared && soleReasonFor(shared) : reasonFor(volume);
+  if (why === undefined) return [];
   return [
-    `${affected.join(' and ')} of ${spec.Name} use stop-first instead of start-first: ${reasonFor(volume)}; ` +
+    `${affected.join(' and ')} of ${spec.Name} use stop-first instead of start-first: ${why}; ` +
       `if your application supports concurrent access, set the label ${volumeOverlapLabel}=allow`,
   ];
 }

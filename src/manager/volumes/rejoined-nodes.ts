@@ -1,4 +1,5 @@
 import { nodeDisplayName, nodeNameByID } from '../../model/node/node-names.js';
+import { isFinal } from '../../model/task/task-states.js';
 import type { Node, OperationInit, Volume } from '../../model/types.js';
 import { volumeNamesOf } from '../../model/volume/copies.js';
 import { nameOfVolume } from '../../model/volume/storage.js';
@@ -68,6 +69,11 @@ export function followRejoinedNodes(view: View): OperationInit[] {
   }
   const taken = new Set<string>(); // a machine may have several former nodes
   for (const [formerID, { ID: NodeID }] of rejoined) {
+    // Successors must not wait for these tasks again when the new node goes down, and no longer shows that they have ended.
+    for (const { ID, Spec, Status, KeptVolumes } of view.tasksOfNode(formerID)) {
+      if (isFinal(Status?.State) || !(KeptVolumes || Spec?.ContainerSpec?.Mounts.length)) continue;
+      operations.push({ Action: 'observe', ID, Task: { ID, Status: { ...Status, State: 'orphaned' } } });
+    }
     for (const former of view.volumesOfNode(formerID)) {
       const found = view.volumeOn(NodeID, nameOfVolume(former));
       if (!isBroughtAlong(view, found, formerID) || taken.has(found.ID)) continue;

@@ -2,12 +2,12 @@ import { isDeepStrictEqual } from 'node:util';
 import { stackLabel } from '../../model/service/stack-label.js';
 import { isDesiredUp, isFinal } from '../../model/task/task-states.js';
 import type { OperationInit, Task, Volume, VolumeDescription, VolumeOwner, VolumeReport } from '../../model/types.js';
-import { copyLabel } from '../../model/volume/copies.js';
+import { copyLabel, volumeNamesOf } from '../../model/volume/copies.js';
 import { generationIn } from '../../model/volume/generations.js';
 import { nameOfVolume, storageOf } from '../../model/volume/storage.js';
 import type { View } from '../../store/view.js';
 import { updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
-import { replicaOf } from './changes.js';
+import { changesUnderWay, replicaOf } from './changes.js';
 import { followGenerations } from './follow-generations.js';
 import { mustNotStartEmpty, waitsOnLoss } from './lost-data.js';
 import {
@@ -59,9 +59,11 @@ function recordVolumes(view: View, NodeID: string, report: VolumeReport, newID: 
     const generation = isNewData && waitsOnLoss(view) && { Generation: view.index };
     if (known === undefined) {
       const IsUnwritten = user !== undefined && !user.hasRun && Description.Anonymous === null;
+      const heir = user === undefined ? heirOf(view, NodeID, Description) : undefined;
+      const outdated = heir && { SupersededBy: heir.Generation, IsGivenUp: true };
       operations.push({
         Action: 'create',
-        Volume: { ID: newID(), NodeID, Description, Owner, IsUnwritten, ...generation },
+        Volume: { ID: newID(), NodeID, Description, Owner, IsUnwritten, ...generation, ...outdated },
       });
       continue;
     }
@@ -72,6 +74,19 @@ function recordVolumes(view: View, NodeID: string, report: VolumeReport, newID: 
     if (!isDeepStrictEqual(volume, known)) operations.push(updateIfUnchanged('Volume', volume));
   }
   return operations;
+}
+
+/** The volume that has replaced this one while its machine was lost, if that has now joined as another node. The node then sets the outdated one aside. */
+function heirOf(view: View, nodeID: string, volume: VolumeDescription): Volume | undefined {
+  const hostname = view.get('Node', nodeID)?.Description?.Hostname ?? '';
+  const heir = [...view.volumesNamed(volume.Name)].find(
+    ({ LostHosts, IsGivenUp }) => !IsGivenUp && !LostHosts[nodeID] && Object.values(LostHosts).includes(hostname),
+  );
+  if (heir === undefined || storageOf(volume) !== 'local') return undefined;
+  const isArriving = changesUnderWay(view).some(
+    (change) => change.ToNodeID === nodeID && volumeNamesOf(change).includes(volume.Name),
+  );
+  return isArriving ? undefined : heir;
 }
 
 /** A volume that somebody removed frees its replicas to start anywhere, unless it can be recovered. One with data that has disappeared otherwise is kept, as missing. */

@@ -6,6 +6,7 @@ import { tunnelSubnetLabel } from '../network/tunnel-subnet.js';
 import { acceptedLimitationLabel } from '../node/accepted-limitations.js';
 import { diskLabels } from '../node/disk-labels.js';
 import { massSilenceLabels } from '../node/mass-silence-labels.js';
+import { poweredOffLabel } from '../node/powered-off.js';
 import { holdLabels } from '../service/connection-hold.js';
 import { containerOptions } from '../service/container-options/container-options.js';
 import { networkOptionLabels } from '../service/container-options/network-options.js';
@@ -53,6 +54,7 @@ export const labelTable: readonly LabelRow[] = [
   ...networkOptionLabels,
   allowPrivilegedLabel,
   acceptedLimitationLabel,
+  poweredOffLabel,
   tunnelSubnetLabel,
   ownLabel('shoal.takeover', 'service', 'The data needed to roll back an unconfirmed takeover'),
   ownLabel('shoal.spec.hash', 'container', "The specification that a task's container was created from"),

@@ -10,7 +10,7 @@ import { isPathWithin } from './directories.js';
 
 export const volumeOverlapLabel = labelRow('shoal.volume.overlap', oneOf('never', 'allow'), {
   flag: 'volume-overlap',
-  help: 'Whether a new task may start while the previous task is still using the same writable local volume ("never", "allow")',
+  help: 'Whether a new task may start while the previous task may still be using the same writable volume ("never", "allow")',
   default: 'never',
   guide: 'volumes.md#update-a-service-that-uses-a-volume',
 });

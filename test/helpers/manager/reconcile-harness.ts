@@ -3,6 +3,7 @@ import { reconcile } from '../../../src/manager/reconcile/reconcile.js';
 import { complete } from '../../../src/model/encoding/codec.js';
 import { buildLabels } from '../../../src/model/feature-level.js';
 import { newID } from '../../../src/model/ids.js';
+import { outageOf } from '../../../src/model/node/powered-off.js';
 import { type Random, seededRandom } from '../../../src/model/random.js';
 import { isSpared } from '../../../src/model/task/spared-tasks.js';
 import { isDesiredUp, isFinal } from '../../../src/model/task/task-states.js';
@@ -92,6 +93,11 @@ export class ReconcileHarness {
   setNode(id: string, spec: NodeInit['Spec']): void {
     const node = this.node(id);
     this.commit([{ Action: 'update', Node: { ...node, Spec: { ...node.Spec, ...spec } } }]);
+  }
+
+  /** As the owner, who has powered off a node that is down. */
+  confirmOff(id: string): void {
+    this.setNode(id, { Labels: { ...this.node(id).Spec?.Labels, 'shoal.powered-off': outageOf(this.node(id)) } });
   }
 
   /** What the node's engine says that it has. */

@@ -43,6 +43,7 @@ describe('the data of volumes in the dashboard', () => {
     await dialog.getByText(/from the copy of .* days old\. Later writes will be missing/).waitFor();
     await dialog.getByText('if node2 is only unreachable').waitFor();
     assert.deepEqual(api.changes, []);
+    api.powerOff('node2');
     await dialog.getByRole('button', { name: 'Continue on node3' }).click();
     await row('moves', /shop_data.*promotion.*node2 → node3.*waiting/);
     api.stopTasks();

@@ -27,6 +27,9 @@ describe('a cluster whose tasks and nodes come and go', function () {
   it('never runs a slot twice that has the label shoal.at-most-one', () =>
     simulateSeeds('leases', { short: 1, full: 10 }, ['starts', 'kills']));
 
+  it('never runs a single replica on shared storage twice, and keeps it running without its only manager', () =>
+    simulateSeeds('sole-writer', { short: 1, full: 20 }, ['starts']));
+
   itInFull('gives its lease to the next task after a quick scale down and up', () =>
     simulateEach('leases', [93041306]),
   );

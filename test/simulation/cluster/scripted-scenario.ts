@@ -1,6 +1,7 @@
 import { retryOnConflict, updateIfUnchanged } from '../../../src/manager/replicated-store/optimistic-updates.js';
 import { complete } from '../../../src/model/encoding/codec.js';
 import { newestLevel } from '../../../src/model/feature-level.js';
+import { outageOf } from '../../../src/model/node/powered-off.js';
 import { withStoredDefaults } from '../../../src/model/service/spec-defaults.js';
 import type { NodeAvailability, OperationInit, ServiceSpec } from '../../../src/model/types.js';
 import type { View } from '../../../src/store/view.js';
@@ -104,6 +105,15 @@ export abstract class ScriptedScenario {
         return updateIfUnchanged('Node', { ...node, Spec: { ...node.Spec!, Availability } });
       }),
     );
+  }
+
+  /** As the owner, who has powered off a node that is down. */
+  protected confirmOff(nodeID: string): Promise<void> {
+    return this.propose(() => {
+      const node = this.cluster.leader!.view!.get('Node', nodeID)!;
+      const Labels = { ...node.Spec!.Labels, 'shoal.powered-off': outageOf(node) };
+      return [updateIfUnchanged('Node', { ...node, Spec: { ...node.Spec!, Labels } })];
+    });
   }
 
   protected stored(name: string) {

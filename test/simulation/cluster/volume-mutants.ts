@@ -26,3 +26,18 @@ export const volumeMutants: Mutant[] = [
     replace: 'undefined;\n        if',
   },
 ];
+
+export const soleWriterMutants: Mutant[] = [
+  {
+    name: 'a successor that takes a silent node for a dead one',
+    file: 'manager/volumes/sole-writer.js',
+    find: '&& !isPoweredOff(node)',
+    replace: '&& false',
+  },
+  {
+    name: 'a lost writer that is forgotten with its slot or service',
+    file: 'manager/reconcile/cleanup/task-removal.js',
+    find: 'if (!isLostWriter(view, task))',
+    replace: 'if (true)',
+  },
+];

@@ -1,5 +1,6 @@
 import { isUnderWay } from '../../../manager/volumes/changes.js';
 import { shownText, withHostPaths } from '../../../manager/volumes/shown-text.js';
+import { powerOffCommand } from '../../../manager/volumes/sole-writer.js';
 import { isOneOf } from '../../../model/collections.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { nodeNameByID } from '../../../model/node/node-names.js';
@@ -12,7 +13,7 @@ import { isFolder } from '../backups/labels.js';
 import { formerCopyID, oldCopyID } from '../changes/endings.js';
 import { replicaName } from '../changes/group.js';
 import { progressOf } from '../changes/progress.js';
-import { isSourceGone } from '../lost/lost-source.js';
+import { isSourceGone, unconfirmedWriters } from '../lost/lost-source.js';
 import { leftOutWarnings } from '../mounts/left-out.js';
 import { projectHostPaths, returningDirectories } from '../mounts/project-directories.js';
 import { formatSeconds, isBeyondCancelling, percentOf, wordsOf } from '../move-words.js';
@@ -111,18 +112,12 @@ const returnWarnings = (view: View, change: VolumeChange) =>
       `the contents of ${Alias!.Directory} on ${nodeNameByID(view, change.ToNodeID)} are replaced, and go to the trash`,
   );
 
-/** Only a lease ends a task on a node that the managers do not reach. */
 function secondTaskWarnings(view: View, { Kind, FromNodeID }: VolumeChange, uses: readonly VolumeUse[]): string[] {
-  if (Kind === 'move' || FromNodeID === '' || view.get('Node', FromNodeID)?.Status?.State === 'ready') return [];
-  const mayRunOn = ({ NodeID, Spec, Status }: Task) =>
-    NodeID === FromNodeID &&
-    !Spec?.LeaseMilliseconds &&
-    (!isFinal(Status?.State ?? '') || Status?.State === 'orphaned');
-  const services = servicesOf(uses.filter((use) => tasksOfUse(view, use).some(mayRunOn)));
+  const services = Kind === 'move' ? [] : unconfirmedWriters(view, FromNodeID, uses);
   if (services.length === 0) return [];
-  const node = nodeNameByID(view, FromNodeID);
+  const node = view.get('Node', FromNodeID)!;
   return [
-    `if ${node} is only unreachable, ${joinedNames(services, 'and')} may still run there and accept writes, which are lost too: make sure that the node is powered off. A service with --at-most-one stops by itself`,
+    `if ${nodeNameByID(view, FromNodeID)} is only unreachable, ${joinedNames(services, 'and')} may still run there and accept writes: power it off, and confirm that with "${powerOffCommand(view, node)}"`,
   ];
 }
 

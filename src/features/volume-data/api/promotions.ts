@@ -7,16 +7,19 @@ import { hasLostSource } from '../../../api/volumes/volume-copies.js';
 import { retryOnConflict } from '../../../manager/replicated-store/optimistic-updates.js';
 import { changesUnderWay } from '../../../manager/volumes/changes.js';
 import { nodeOrRemoved } from '../../../manager/volumes/removed-nodes.js';
+import { powerOffCommand } from '../../../manager/volumes/sole-writer.js';
 import { copiesToContinueFrom, isPromotable } from '../../../manager/volumes/standby.js';
 import { toJSON } from '../../../model/encoding/message-json.js';
 import { ShoalError } from '../../../model/errors.js';
-import { nodeNameByID } from '../../../model/node/node-names.js';
+import { nodeDisplayName, nodeNameByID } from '../../../model/node/node-names.js';
+import { joinedNames } from '../../../model/text.js';
 import type { VolumeChange, VolumeCopy } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import { shortTime } from '../../../model/wording.js';
 import { type View, wholeView } from '../../../store/view.js';
 import { planPromotion } from '../changes/plan-replacement.js';
 import { creationOfChange } from '../changes/steps.js';
+import { unconfirmedWriters } from '../lost/lost-source.js';
 import { volumeNameFor } from '../mounts/resolve-names.js';
 import { describeMove } from './describe-move.js';
 import { planReplacementWithinStacks } from './move-rights.js';
@@ -46,7 +49,10 @@ export async function startPromotion(api: Api, context: RequestContext): Promise
       planPromotion(all, { copy: stored, from }, api.clock.now(), api.random),
     );
     if (copyID === '') requireNoCurrentData(view, change);
-    if (!isDryRun(context)) await propose(api, manager, creationOfChange(view, change));
+    if (!isDryRun(context)) {
+      requireNoOldWriter(view, change);
+      await propose(api, manager, creationOfChange(view, change));
+    }
     sendJSON(context, isDryRun(context) ? 200 : 201, toJSON('VolumeMove', describeMove(view, change)));
   });
 }
@@ -60,6 +66,18 @@ function requireNoCurrentData(view: View, change: VolumeChange): void {
   throw new ShoalError(
     'failed-precondition',
     `${nodeNameByID(view, FromNodeID)} is up and has ${names.join(', ')}. To replace that with the standby copy, add --copy ${CopyID}`,
+  );
+}
+
+/** Managers cannot tell a dead node from a network partition, behind which the old task would go on accepting writes. */
+function requireNoOldWriter(view: View, { FromNodeID, Uses }: VolumeChange): void {
+  const services = unconfirmedWriters(view, FromNodeID, Uses);
+  if (services.length === 0) return;
+  const node = view.get('Node', FromNodeID)!;
+  const name = nodeDisplayName(node);
+  throw new ShoalError(
+    'failed-precondition',
+    `${joinedNames(services, 'and')} may still run on ${name} and accept writes. Power off ${name}, confirm that with "${powerOffCommand(view, node)}", and promote again`,
   );
 }
 

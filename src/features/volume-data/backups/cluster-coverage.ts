@@ -3,6 +3,7 @@
 import { serviceProblem } from '../../../manager/status/judgement.js';
 import { canBeCopied } from '../../../manager/volumes/host-directories.js';
 import { tracksData } from '../../../manager/volumes/implicit-mounts.js';
+import { futureTask } from '../../../manager/volumes/service-data.js';
 import { isGlobal } from '../../../model/service/service-mode.js';
 import { quoteShellWord } from '../../../model/shell-words.js';
 import type { Problem } from '../../../model/status/report.js';
@@ -13,7 +14,6 @@ import { isDataFile } from '../mounts/host-files.js';
 import {
   databasesWithoutJournal,
   dumpWarnings,
-  futureTask,
   leftOutOfSpec,
   leftOutOfTasks,
   leftOutWarning,

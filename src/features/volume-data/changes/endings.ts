@@ -1,6 +1,7 @@
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { isNodeUp } from '../../../manager/status/service-slots.js';
 import { replacesData, replicaOf } from '../../../manager/volumes/changes.js';
+import { nodeOrRemoved } from '../../../manager/volumes/removed-nodes.js';
 import { currentData, volumeLocationID, writeLocation } from '../../../manager/volumes/replica-data.js';
 import { stacksNamedIn } from '../../../manager/volumes/shown-text.js';
 import { standbysOf } from '../../../manager/volumes/standby.js';
@@ -70,6 +71,7 @@ export function completeChange(view: View, change: VolumeChange, now: number): O
           Description,
           ...arrived,
           ...generation,
+          LostHosts: { ...old?.LostHosts, ...lostHostOf(view, change) },
           PartlyRestored: old && !change.Restore ? old.PartlyRestored : {},
           IsUnwritten: false,
           IsGivenUp: false,
@@ -86,6 +88,12 @@ export function completeChange(view: View, change: VolumeChange, now: number): O
     operations.push(...leaveInPlace(view, change, now, old, FromNodeID));
   if (workOf(view, change, 'install')?.Status?.HadData) operations.push(keepFormer(view, change, now));
   return operations;
+}
+
+/** Its machine may join again as another node, with the outdated data. */
+function lostHostOf(view: View, { FromNodeID, IsSourceLost }: VolumeChange): Record<string, string> {
+  const hostname = nodeOrRemoved(view, FromNodeID)?.Description?.Hostname;
+  return IsSourceLost && hostname ? { [FromNodeID]: hostname } : {};
 }
 
 /** A standby copy that names no histories has those of its source. */

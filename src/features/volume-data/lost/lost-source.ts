@@ -1,10 +1,12 @@
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { replacesData } from '../../../manager/volumes/changes.js';
 import { isBroughtAlong, rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
+import { isUnconfirmed } from '../../../manager/volumes/sole-writer.js';
 import { removeVolume } from '../../../manager/volumes/volume-operations.js';
-import type { OperationInit, VolumeChange } from '../../../model/types.js';
+import type { OperationInit, VolumeChange, VolumeUse } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
-import type { View } from '../../../store/view.js';
+import { type View, wholeView } from '../../../store/view.js';
+import { mayRun, replicaName } from '../changes/group.js';
 
 // What promotions and restores need to know of a source that is down, removed or reinstalled.
 
@@ -30,4 +32,17 @@ export function releaseLostVolumes(view: View, change: VolumeChange): OperationI
     .map((one) =>
       isGone || one.IsMissing ? removeVolume(one) : updateIfUnchanged('Volume', { ...one, IsGivenUp: true }),
     );
+}
+
+/** The services whose tasks may still accept writes on the node, which is down. Only a lease ends a task that managers do not reach. */
+export function unconfirmedWriters(view: View, nodeID: string, uses: readonly VolumeUse[]): string[] {
+  if (!isUnconfirmed(view, view.get('Node', nodeID))) return [];
+  const replicas = new Set(uses.map(replicaName));
+  const tasks = [...wholeView(view).tasksOfNode(nodeID)].filter(
+    (task) =>
+      replicas.has(replicaName(task)) &&
+      !task.Spec?.LeaseMilliseconds &&
+      (mayRun(task) || task.Status?.State === 'orphaned'),
+  );
+  return [...new Set(tasks.map(({ ServiceName }) => ServiceName))].sort();
 }

@@ -1,5 +1,6 @@
 import { backupsOfVolume, copiesOfVolume } from '../../../manager/volumes/lost-data.js';
 import { rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
+import { isLostWriter, powerOffCommand } from '../../../manager/volumes/sole-writer.js';
 import { copiesToContinueFrom, isCopyReported } from '../../../manager/volumes/standby.js';
 import { isSchedulable } from '../../../model/node/availability.js';
 import { unmetConstraints } from '../../../model/node/constraints.js';
@@ -7,13 +8,14 @@ import { nodeDisplayName, nodeReference } from '../../../model/node/node-names.j
 import { stackOf } from '../../../model/service/stack-label.js';
 import { quoteShellWord } from '../../../model/shell-words.js';
 import { compareCodeUnits, joinedNames } from '../../../model/text.js';
-import type { BackupRepository, Node, Service, VolumeBackup, VolumeCopy } from '../../../model/types.js';
+import type { BackupRepository, Node, Service, Task, VolumeBackup, VolumeCopy } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import { shortTime } from '../../../model/wording.js';
 import type { View } from '../../../store/view.js';
 import { backupLabels, isFolder } from '../backups/labels.js';
 import { isComplete } from '../standby/standby-objects.js';
 import type { LostGroup } from './lost-groups.js';
+import { unconfirmedWriters } from './lost-source.js';
 import { strandedDirectories, unpinCommand } from './stranded-directories.js';
 
 /** A way to go on without lost volumes. `action` completes "to …", and does not change with the time. */
@@ -66,14 +68,30 @@ export class RecoveryOptions {
       .flatMap((name) => backupsOfVolume(view, lost.node.ID, name))
       .filter(({ Stack }) => this.isVisible(Stack));
     const record = records.find(({ LastGood }) => LastGood?.Command.length === 0) ?? records[0];
-    const options = [copy && this.#promote(copy), record && this.#restore(record)].filter((one) => one !== undefined);
+    const options = [copy && this.#promote(copy), record && this.#restore(record)].flatMap((one) =>
+      one ? this.#afterPowerOff(one) : [],
+    );
     const isOfFormerNode = copy && isCompleteStandby(copy) && rejoinedNodes(view).get(copy.SourceNodeID) === lost.node;
     return copy && !isStandbyOf(copy, lost.node) && !isOfFormerNode ? options.reverse() : options;
   }
 
   startEmpty(service: Service): RecoveryOption {
     const action = `start with an empty volume${this.lost.cause === 'missing' ? '' : ' elsewhere'}`;
-    return { action, command: this.#giveUp(service, this.#targets[0]) };
+    return this.#afterPowerOff({ action, command: this.#giveUp(service, this.#targets[0]) });
+  }
+
+  /** Promotions, and the successors of a sole writer, need to know that the old task has stopped. */
+  #afterPowerOff(option: RecoveryOption): RecoveryOption {
+    const { view, lost } = this;
+    if (unconfirmedWriters(view, lost.node.ID, lost.group.uses).length === 0) return option;
+    const isAwaited = (task: Task) =>
+      lost.group.uses.some((use) => use.ServiceName === task.ServiceName) && isLostWriter(view, task);
+    if (!option.copy && ![...view.tasksOfNode(lost.node.ID)].some(isAwaited)) return option;
+    return {
+      ...option,
+      action: `${option.action} once you have powered off ${nodeDisplayName(lost.node)}`,
+      command: `${powerOffCommand(view, lost.node)} && ${option.command}`,
+    };
   }
 
   /** Pins the service to that node, where it uses whatever is at the paths of its host directories. */

@@ -1,7 +1,7 @@
 import { posix } from 'node:path';
 import { hostPathOn, managedDirectoriesOf } from '../../../manager/volumes/host-directories.js';
 import { backupsOfVolume } from '../../../manager/volumes/lost-data.js';
-import { complete } from '../../../model/encoding/codec.js';
+import { futureTask } from '../../../manager/volumes/service-data.js';
 import { volumePlacementLabel, volumePlacementOf } from '../../../model/service/local-volumes.js';
 import { isGlobal } from '../../../model/service/service-mode.js';
 import { stackOf } from '../../../model/service/stack-label.js';
@@ -117,9 +117,7 @@ export function dumpWarnings(view: View, spec: ServiceSpec, task = futureTask(sp
   ];
 }
 
-export function futureTask({ Name, Labels, TaskTemplate }: ServiceSpec, Slot: number): Task {
-  return complete('Task', { ServiceName: Name, ServiceLabels: Labels, Spec: TaskTemplate, Slot });
-}
+export { futureTask };
 
 export function leftOutWarning(
   operation: string,

@@ -2,6 +2,7 @@
 
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { newID } from '../../../model/ids.js';
+import { outageOf, poweredOffLabel } from '../../../model/node/powered-off.js';
 import type { Random } from '../../../model/random.js';
 import type { BackupAccess, BackupSnapshot, OperationInit } from '../../../model/types.js';
 import { parseAnonymousName } from '../../../model/volume/aliases.js';
@@ -61,10 +62,14 @@ export function adoptRepository(
   ];
 }
 
-/** The nodes stay, as down, so that tasks wait for their data. They lose their addresses, so that nothing calls them. */
+/** The nodes stay, as down, so that tasks wait for their data, but not for the tasks there. They lose their addresses, so that nothing calls them. */
 export function markNodesLost(view: View): OperationInit[] {
   const Status = { State: 'down' } as const;
   return [
+    ...[...view.list('Node')].map((node) => {
+      const Labels = { ...node.Spec?.Labels, [poweredOffLabel.name]: outageOf(node) };
+      return updateIfUnchanged('Node', { ...node, Spec: { ...node.Spec, Labels } });
+    }),
     ...[...view.list('Node')].map(({ ID }) => ({ Action: 'observe', ID, Node: { ID, Status } })),
     ...removeAll(view, 'VolumeChange', 'VolumeWork', 'VolumeCopy', 'Lease', 'ClusterUpgrade', 'ManagerReport'),
     ...[...view.list('VolumeLocation')]

@@ -123,6 +123,7 @@ export class ReconcileQueue {
       this.add([...Uses.flatMap((use) => view.byName('Service', use.ServiceName)?.ID ?? []), ...this.#unplaced]);
     } else if (
       kind === 'NodePaths' ||
+      (kind === 'Lease' && !after) ||
       kind === 'VolumeCopy' ||
       kind === 'VolumeLocation' ||
       (kind === 'Volume' && !((after ?? before) as Volume).Description?.Anonymous)

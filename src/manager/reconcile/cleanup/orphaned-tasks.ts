@@ -1,5 +1,6 @@
 import { hasReason } from '../../../model/reasons/reasons.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
+import { isLostWriter } from '../../volumes/sole-writer.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import type { Slot } from '../slots/slot.js';
 import { isTaskEnded } from '../slots/task-state.js';
@@ -14,9 +15,9 @@ const nodeDownTimeout_ms = 24 * 3_600_000;
  * soon as its successor could have a node, and needs that address.
  */
 export function markOrphaned(reconciler: ServiceReconciler, slot: Slot): void {
-  const { now, nodes } = reconciler.context;
+  const { now, nodes, view } = reconciler.context;
   for (const task of slot.ended) {
-    if (isTaskEnded(task) || nodes.condition(task.NodeID) !== 'down') continue;
+    if (isTaskEnded(task) || nodes.condition(task.NodeID) !== 'down' || isLostWriter(view, task)) continue;
     const lostAt = isDesiredUp(task) ? now : (parseTime(task.UpdatedAt) ?? now);
     const hasFixedAddress = task.Spec?.Networks.some(({ Addresses }) => Addresses.length > 0) ?? false;
     const isAddressNeeded =

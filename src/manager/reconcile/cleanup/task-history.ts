@@ -2,6 +2,7 @@ import type { Task } from '../../../model/types.js';
 import { originalFailures } from '../restarts/crash-loop.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import type { Slot } from '../slots/slot.js';
+import { discardTask } from './task-removal.js';
 
 /**
  * Removes the oldest ended tasks of the slot that are beyond the history limit, except those that `isNeeded`: restart attempts and failures
@@ -16,7 +17,7 @@ export function trimHistory(reconciler: ServiceReconciler, slot: Slot, isNeeded:
     if (surplus <= 0) return;
     // The last task shows that the slot is done, and is not to be filled again.
     if ((slot.live.length === 0 && task === newest) || isNeeded(task)) continue;
-    reconciler.plan.removeTask(task);
+    discardTask(reconciler.context, task);
     surplus--;
   }
 }
@@ -25,6 +26,6 @@ export function trimHistory(reconciler: ServiceReconciler, slot: Slot, isNeeded:
 export function removeSlot(reconciler: ServiceReconciler, slot: Slot): void {
   for (const task of [...slot.live]) reconciler.stopTask(slot, task, 'remove');
   for (const task of slot.stopping) reconciler.plan.stopTask(task, 'remove');
-  for (const task of slot.ended) reconciler.plan.removeTask(task);
+  for (const task of slot.ended) discardTask(reconciler.context, task);
   reconciler.slots.delete(slot.key);
 }

@@ -19,6 +19,7 @@ import {
 import { isSummed } from '../../../store/node-tasks.js';
 import { mustNotStartEmpty } from '../../volumes/lost-data.js';
 import { exclusivePathsOf, overlapReason } from '../../volumes/overlap.js';
+import { explainLostRival, rivalsOf } from '../../volumes/sole-writer.js';
 import type { ReconcileContext } from '../context.js';
 import { allocateAttachments } from '../networking/network-attachments.js';
 import { servesUntilRelease } from '../restarts/previous-release.js';
@@ -72,6 +73,13 @@ export function placeTasks(context: ReconcileContext, reconcilers: readonly Serv
   for (const [id, place] of placed) {
     const unplacedTask = unplacedTasks.get(id)!;
     const { task, reconciler, runningTask } = unplacedTask;
+    const rivals = rivalsOf(context.view, { ...task, NodeID: place.nodeID });
+    const lostRival = explainLostRival(context.view, rivals);
+    if (lostRival) {
+      context.plan.awaitServices(task.ServiceID, [task.ServiceName]);
+      leavePending(context, unplacedTask, lostRival, false);
+      continue;
+    }
     const attachments = allocateAttachments(task, context.view, context.addresses);
     if ('why' in attachments) {
       const stopsFirst = runningTask !== undefined && attachments.isResolvedBy(runningTask);
@@ -105,7 +113,7 @@ export function placeTasks(context: ReconcileContext, reconcilers: readonly Serv
       ...exclusivePathsOf(context.view, task, place.nodeID, kept.length > 0),
       ...(withData.length > 0 && { VolumesWithData: { Volumes: withData } }),
       ...(kept.length > 0 && { KeptVolumes: { Mounts: kept } }),
-      ...((movesNowhere || takeoverOf(reconciler)) && { DesiredState: 'ready' as const }),
+      ...((movesNowhere || takeoverOf(reconciler) || rivals.length > 0) && { DesiredState: 'ready' as const }),
       ...(stopFirstReason !== '' && { StopFirstReason: stopFirstReason, DesiredState: 'ready' as const }),
       ...(unplacedTask.namespaceTask && { NamespaceContainer: containerName(unplacedTask.namespaceTask) }),
       ...(place.displaces && { AwaitedTaskIDs: place.displaces.map(({ ID }) => ID), DesiredState: 'ready' as const }),

@@ -105,7 +105,7 @@ export class PlanBuilder {
   /** Has the task's node stop it. A task without a node is removed at once. */
   stopTask(task: Task, desired: 'shutdown' | 'remove'): void {
     if (task.NodeID === '') this.removeTask(task);
-    else this.changeTask(task, { DesiredState: desired });
+    else this.changeTask(task, { DesiredState: desired, ...(task.DesiredState === 'ready' && { WasHeld: true }) });
   }
 
   addTask(newTask: NewTask): void {

@@ -4,6 +4,7 @@ import { stopGracePeriod_ms } from '../../../model/task/stop-grace-period.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Reason, Task } from '../../../model/types.js';
 import { overlapReason, reportedOverlapReason } from '../../volumes/overlap.js';
+import { explainLostRival, rivalsOf } from '../../volumes/sole-writer.js';
 import { discoveryTime_ms } from '../networking/discovering-proxies.js';
 import { takeoverHold } from '../placement/compose-takeover.js';
 import { awaitsDisplacedTasks } from '../placement/priorities.js';
@@ -30,6 +31,7 @@ const stopTimeout_ms = 60_000;
  *  - unless successors start first: until it is prepared and the task before it has stopped;
  *  - in an update right after another: for the clients that were held for the task before it (updates/held-clients.ts);
  *  - for every other task of the slot that is still stopping; for one with its volume, however long that takes;
+ *  - for every task that may write to the data of a single replica from another node (volumes/sole-writer.ts);
  *  - where the task before it must leave its node, and is the last one that a proxy would find: until another slot has one again.
  */
 export function releaseReadyTasks(reconciler: ServiceReconciler, slot: Slot): void {
@@ -39,12 +41,15 @@ export function releaseReadyTasks(reconciler: ServiceReconciler, slot: Slot): vo
     const verdict = takeoverHold(reconciler) ?? makeWayFor(reconciler, slot, task);
     if (verdict === 'start') reconciler.plan.changeTask(task, { DesiredState: reconciler.targetState });
     else if (verdict === 'stop') reconciler.stopTask(slot, task);
-    else reconciler.plan.holdTasks([task], verdict);
+    else if (verdict === 'place') {
+      reconciler.stopTask(slot, task, 'remove'); // a task without a node says what it waits for
+      reconciler.createTask(slot, { replaces: task });
+    } else reconciler.plan.holdTasks([task], verdict);
   }
 }
 
 /** Stops the tasks that must end before this one starts. Returns what becomes of the task, or why it waits. */
-function makeWayFor(reconciler: ServiceReconciler, slot: Slot, task: Task): 'start' | 'stop' | Reason {
+function makeWayFor(reconciler: ServiceReconciler, slot: Slot, task: Task): 'start' | 'stop' | 'place' | Reason {
   const { view } = reconciler.context;
   const startAfter = restartDelayedUntil(reconciler, task);
   if (startAfter !== undefined) return waitUntil(reconciler, 'restart-delay', startAfter);
@@ -53,7 +58,11 @@ function makeWayFor(reconciler: ServiceReconciler, slot: Slot, task: Task): 'sta
   if (!reconciler.specMatch.isUpToDate(task) && slot.live.some((other) => other !== task && isTaskRunning(other)))
     return 'stop';
   const overlaps = (other: Task | undefined) => overlapReason(view, task, other) !== '';
-  if (!reconciler.startsFirst(slot.runningTask) || task.StopFirstReason !== '' || overlaps(slot.runningTask)) {
+  const rivals = task.NodeID === '' ? [] : rivalsOf(view, task);
+  if (rivals.length > 0) reconciler.plan.awaitServices(task.ServiceID, [task.ServiceName]); // one may be of a removed service
+  if (explainLostRival(view, rivals)) return 'place';
+  const stopsFirst = task.StopFirstReason !== '' || overlaps(slot.runningTask) || rivals.length > 0;
+  if (!reconciler.startsFirst(slot.runningTask) || stopsFirst) {
     if (slot.runningTask !== undefined && !isReadyToTakeOver(task)) return reason('preparation-awaited', {});
     if (staysForProxies(reconciler, slot)) return reason('replica-awaited', {});
     const clientsDueBy = slot.runningTask && heldClientsDueBy(reconciler, slot.runningTask);
@@ -63,7 +72,7 @@ function makeWayFor(reconciler: ServiceReconciler, slot: Slot, task: Task): 'sta
       reconciler.stopTask(slot, other);
     }
   } else if (task.NodeID === '' && slot.runningTask !== undefined) return reason('preparation-awaited', {});
-  const onVolume = slot.stopping.find(overlaps);
+  const onVolume = slot.stopping.find(overlaps) ?? rivals[0];
   if (onVolume !== undefined) return reason('stop-awaited', { task: onVolume.ID });
   const stopping = slot.stopping.filter((one) => !(isBeingMoved(one) && reconciler.startsFirst(one))); // those may keep their connections for an hour
   if (stopping.length > 0) {

@@ -90,6 +90,7 @@ describe('a manager that is restored from before a change of volumes', function 
       'a promotion is offered',
       60_000,
     );
+    await run(`node update --label-add shoal.powered-off=${new Date().toISOString()} ${host(3).name}`);
     await run('volume promote data');
     await inDatabase(host(2), 'echo promoted >/data/file; sync');
     await run('swarm leave --force');

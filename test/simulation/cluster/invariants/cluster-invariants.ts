@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { soleDataOf } from '../../../../src/manager/volumes/sole-writer.js';
 import { featureLevelOf } from '../../../../src/model/feature-level.js';
 import { stopGracePeriod_ms } from '../../../../src/model/task/stop-grace-period.js';
 import { isFinal, isLaterState } from '../../../../src/model/task/task-states.js';
@@ -181,7 +182,8 @@ export class ClusterInvariants {
       const isOwnEnd = to === 'complete' || is.Status?.Err.includes('non-zero exit');
       assert.ok(!(wasInterrupted && isOwnEnd), `entry ${index}: task ${id} is ${to}, but its engine has stopped it`);
       const isOfTakeover = [...view.list('ComposeTakeover')].some((one) => one.ServiceIDs.includes(is.ServiceID));
-      const isHeldAsItIsPlaced = was.NodeID === '' && (is.AwaitedTaskIDs.length > 0 || isOfTakeover); // no node has heard of it before
+      const isHeldAsItIsPlaced =
+        was.NodeID === '' && (is.AwaitedTaskIDs.length > 0 || isOfTakeover || soleDataOf(view, is).length > 0); // no node has heard of it before
       // An adoption changes the desired state alone, but a snapshot joins that with the reports around it.
       assert.ok(
         isHeldAsItIsPlaced || commit.origin === 'snapshot' || !isLaterState(was.DesiredState, is.DesiredState),

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { runsBesideService } from '../../../../src/model/task/one-off.js';
 import { isFinal } from '../../../../src/model/task/task-states.js';
 import type { Node, Task, VolumeChange } from '../../../../src/model/types.js';
+import { requestedStorageOf } from '../../../../src/model/volume/storage.js';
 import type { Commit, View } from '../../../../src/store/view.js';
 import { labelNames } from '../../../../src/worker/container/labels.js';
 import type { SimulatedContainer } from '../../../helpers/worker/simulated-container.js';
@@ -128,7 +129,9 @@ function replicaOf({ ServiceName, Slot }: Pick<Task, 'ServiceName' | 'Slot'>): s
 }
 
 function volumesOf({ Spec }: Task): string[] {
-  return (Spec?.ContainerSpec?.Mounts ?? []).filter(({ Type }) => Type === 'volume').map(({ Source }) => Source);
+  return (Spec?.ContainerSpec?.Mounts ?? [])
+    .filter((mount) => mount.Type === 'volume' && requestedStorageOf(mount) !== 'shared')
+    .map(({ Source }) => Source);
 }
 
 /** The nodes that a task says it waits for because of its volume; undefined: it does not wait for that. */

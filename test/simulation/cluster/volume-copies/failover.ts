@@ -72,6 +72,7 @@ class FailoverScenario extends CopyingScenario {
       const source = await this.loseAndWait();
       const [copy] = this.standbysOf(source);
       this.histories.giveUp(this.histories.current(this.volume)[0]!);
+      await this.confirmOff(source.nodeID);
       await this.request(this.db, {}, '&startEmpty=1');
       await this.until('it serves', 30_000, () => this.histories.current(this.volume).length > 0);
       await this.pass(3 * interval_ms);
@@ -229,6 +230,7 @@ class FailoverScenario extends CopyingScenario {
   private async promoteFirstDatabase(): Promise<void> {
     const copy = this.copyOfFirstDatabase();
     this.happens('the owner promotes');
+    if (this.view.get('Node', this.home.nodeID)?.Status?.State === 'down') await this.confirmOff(this.home.nodeID);
     await this.awaitServing(await this.promote(copy));
   }
 

@@ -34,6 +34,7 @@ export const volumeScenarios: Scenarios = {
     await call('GET /shoal/volume-copies');
     await call('DELETE /shoal/volume-copies/old?force=true');
     await call('POST /shoal/volumes/shop_data/promote?dryRun=true');
+    cluster.powerOff('node2');
     await call('POST /shoal/volumes/shop_data/promote', { Copy: 'standby3' });
   },
 

@@ -36,13 +36,24 @@ describe('start-first with a volume, through the API', () => {
     assert.match(body.Warnings.join(), /^rollbacks of db use stop-first/);
   });
 
+  it('does not apply to a single replica on shared storage', async () => {
+    const warnings = await warningsOf(
+      specOf('db', { VolumeOptions: { DriverConfig: { Name: 'local', Options: nfs } } }),
+    );
+    assert.match(`${warnings}`, /use stop-first instead of start-first: two tasks must not use the shared volume data/);
+  });
+
   it('gets no warning where it applies', async () => {
     const specs = [
       specOf('allowed', {}, { Labels: { 'shoal.volume.overlap': 'allow' } }),
       specOf('reading', { ReadOnly: true }),
       specOf('anonymous', { Source: '' }),
       specOf('own', { Source: 'data-{{.Task.ID}}' }),
-      specOf('shared', { VolumeOptions: { DriverConfig: { Name: 'local', Options: nfs } } }),
+      specOf(
+        'shared',
+        { VolumeOptions: { DriverConfig: { Name: 'local', Options: nfs } } },
+        { Mode: { Replicated: { Replicas: 2 } } },
+      ),
       specOf('stopping', {}, { UpdateConfig: { Order: 'stop-first' } }),
     ];
     for (const spec of specs) assert.equal(await warningsOf(spec), null, spec.Name);
@@ -51,7 +62,7 @@ describe('start-first with a volume, through the API', () => {
   it('goes by the volume that the nodes have', async () => {
     const Description = { Name: 'data', Driver: 'local', Options: nfs };
     api.backend.commit({ Operations: [{ Action: 'create', Volume: { ID: 'v', NodeID: 'n', Description } }] });
-    assert.equal(await warningsOf(specOf('db', {})), null);
+    assert.equal(await warningsOf(specOf('web', {}, { Mode: { Replicated: { Replicas: 2 } } })), null);
   });
 
   it('is refused with an unknown value of the label', async () => {

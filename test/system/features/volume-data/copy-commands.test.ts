@@ -77,7 +77,7 @@ describe('copies of a volume', () => {
 
   it('are offered before a node that is down is removed, which needs --force with --volume-on-loss start-empty', async () => {
     await api.shoal('swarm update --volume-on-loss start-empty');
-    api.setState('node2', 'down');
+    api.powerOff('node2');
     const refused = await api.shoal('node rm node2');
     assert.match(refused.err, /would start with empty volumes\. Promote their copies first, or add --force/);
     const forced = await api.shoal('node rm --force --accept-data-loss node2');
@@ -86,7 +86,7 @@ describe('copies of a volume', () => {
   });
 
   it('are offered when data is given up', async () => {
-    api.setState('node2', 'down');
+    api.powerOff('node2');
     const task = api.backend.view.get('Task', 'task1shop_db')!;
     const waiting = { ...task, ID: 'waiting', NodeID: '', Status: { State: 'pending' as const } };
     api.commit(updateIfUnchanged('Task', { ...task, DesiredState: 'shutdown' }), { Action: 'create', Task: waiting });

@@ -398,7 +398,7 @@ describe('a lost volume', () => {
   it('has events for the start and the end of its promotion and its restore', async () => {
     await deployWithBackup();
     cluster.addStandby('node2');
-    cluster.crash();
+    cluster.powerOff();
     await cluster.run('shoal volume promote data && shoal volume restore --force data');
     const events = cluster.events.filter(({ Type }) => Type === 'volume');
     assert.deepEqual(

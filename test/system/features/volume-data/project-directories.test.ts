@@ -306,7 +306,8 @@ describe('the bind mounts of a project', () => {
     api.observeNode('node2', { Status: { State: 'down' } });
     const { err } = await api.shoal('volume promote -d shop_data');
     const [, line = ''] = /without the data in \S+media.*\n *\$ (.*)/.exec((await api.shoal('status')).out) ?? [];
-    const commands = line.split(' && ');
+    const [confirmation = '', ...commands] = line.split(' && ');
+    await api.shoal(splitWords(confirmation).slice(1).join(' '));
     assert.ok(err.includes(`without that data: ${commands[0]}`), err);
     for (const command of commands) await api.shoal(`${splitWords(command).slice(1).join(' ')} -d`);
     assert.equal(api.change.Kind, 'promotion');

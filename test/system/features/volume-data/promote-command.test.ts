@@ -6,6 +6,7 @@ import { outdateStandby } from '../../../../src/manager/volumes/standby.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import { seededRandom } from '../../../../src/model/random.js';
 import { PromotingCluster, standbyStateAt } from '../../../helpers/promoting-cluster.js';
+import { argumentsIn, commandIn } from '../../../helpers/suggested-commands.js';
 
 describe('shoal volume promote', () => {
   let api: PromotingCluster;
@@ -23,15 +24,18 @@ describe('shoal volume promote', () => {
       .replaceAll(api.change.ID, 'ID')
       .split('\n');
 
-  it('says what is lost and what is kept, warns of a second task, and ends when the task runs', async () => {
+  it('says what is lost and what is kept, waits for the old task to be off, and ends when the task runs', async () => {
     api.setState('node2', 'down');
     const dryRun = await api.shoal(`${promote} --dry-run`);
     assert.match(dryRun.out, /shop_data would continue on node3.* days old\.\nLater writes would be missing/);
+    assert.match(dryRun.err, /if node2 is only unreachable, shop_db may still run there/);
+    const refusal = (await api.shoal(promote)).err;
+    assert.match(refusal, /shop_db may still run on node2 and accept writes\. Power off node2/);
     assert.deepEqual(api.changes, []);
+    assert.equal(commandIn(dryRun.err, 'node update'), commandIn(refusal, 'node update'));
+    assert.equal((await api.shoal(argumentsIn(refusal, 'node update').join(' '))).code, 0);
     const { code, out, err } = await api.shoalWithSteps(promote, steps());
-    assert.equal(code, 0);
-    for (const text of [dryRun.err, err])
-      assert.match(text, /if node2 is only unreachable, shop_db may still run there/);
+    assert.deepEqual([code, err], [0, '']);
     assert.deepEqual(linesOf(out), [
       'shop_data will continue on node3, with the tasks of shop_db, from the copy of 2020-01-01T00:00:00Z, N days old.',
       'Later writes will be missing. The previous data will go to the trash on node2.',
@@ -51,13 +55,14 @@ describe('shoal volume promote', () => {
     assert.deepEqual(await api.problems(), []);
   });
 
-  it('does not warn of a task that has a lease', async () => {
+  it('needs no confirmation for a task that has a lease', async () => {
     const task = api.backend.view.get('Task', 'task1shop_db')!;
     api.commit({ Action: 'remove', Kind: 'Task', ID: task.ID });
     api.commit({ Action: 'create', Task: { ...task, Spec: { ...task.Spec, LeaseMilliseconds: 15_000 } } });
     api.setState('node2', 'down');
     const { out, err } = await api.shoal(`${promote} --dry-run`);
     assert.deepEqual([out.includes('with the tasks of shop_db'), err], [true, '']);
+    assert.equal((await api.shoal(`${promote} -d`)).code, 0);
   });
 
   it('takes the newest complete standby on a node that is up', async () => {
@@ -108,7 +113,7 @@ describe('shoal volume promote', () => {
   it('needs --from if the name is lost on several nodes', async () => {
     api.addVolume('node1', 'shop_data');
     api.addCopy('other', 'node3', { SourceNodeID: api.nodeID('node1') });
-    for (const node of ['node1', 'node2']) api.setState(node, 'down');
+    for (const node of ['node1', 'node2']) api.powerOff(node);
     assert.match((await api.shoal(promote)).err, /lost on several nodes \(node2, node1\): choose one with --from/);
     assert.equal((await api.shoal(`${promote} -d --from node1`)).code, 0);
     assert.equal(api.change.CopyID, 'other');
@@ -131,7 +136,7 @@ describe('shoal volume promote', () => {
   });
 
   it('follows one that is under way, which keeps its copy, and is cancelled only before it installs', async () => {
-    api.setState('node2', 'down');
+    api.powerOff('node2');
     const { out } = await api.shoal(`${promote} -d`);
     assert.equal((await api.shoal(`${promote} -d`)).out, out);
     assert.match((await api.shoal('volume discard -f standby3')).err, /promote --cancel --from node2 shop_data/);
@@ -150,7 +155,7 @@ describe('shoal volume promote', () => {
   });
 
   it('can be cancelled while its installation is held up on another node', async () => {
-    api.setState('node2', 'down');
+    api.powerOff('node2');
     await api.shoal(`${promote} -d`);
     api.stopTasks();
     const Status = { State: 'failed' as const, Err: 'no answer', IsUndecided: true };
@@ -161,7 +166,7 @@ describe('shoal volume promote', () => {
   });
 
   it('fails with the reason, which shoal status has too', async () => {
-    api.setState('node2', 'down');
+    api.powerOff('node2');
     const comeBack = () => {
       api.setState('node2', 'ready');
       api.advance();
@@ -174,7 +179,7 @@ describe('shoal volume promote', () => {
   });
 
   it('is named by shoal status, with its loss, if the leader has begun it', async () => {
-    api.setState('node2', 'down');
+    api.powerOff('node2');
     await api.shoal(`${promote} -d`);
     for (const step of steps()) step();
     api.commit(

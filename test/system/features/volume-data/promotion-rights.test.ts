@@ -25,7 +25,7 @@ describe('an access token that is limited to stacks', () => {
 
   it('promotes, cancels and is told of the copies of its stacks only', async () => {
     const [blog, viewer] = [await api.tokenOf('other', 'operate', 'blog'), await api.tokenOf('viewer', 'view', 'shop')];
-    api.setState('node2', 'down');
+    api.powerOff('node2');
     for (const body of [{}, { Copy: 'standby3' }, { Copy: 'wrong' }]) {
       const { status, text } = await promote(blog, body);
       assert.deepEqual([status, text.includes('node3')], [404, false]);

@@ -62,12 +62,50 @@ describe('the command that a message about volumes suggests', () => {
   }
   const addNamesake = (Hostname: string) => cluster.nodes.addNode('namesake', { Description: { Hostname } });
 
-  for (const line of ['node rm node1', 'volume discard standby']) {
+  for (const [line, start] of [
+    ['node rm node1', 'volume promote'],
+    ['status', 'node update --label-add'],
+  ] as const) {
     it(`continues from the standby copy, after ${line}`, async () => {
       await deployWithStandby();
       cluster.crash();
-      await follow(line, 'volume promote');
+      await follow(line, start);
       assert.deepEqual(cluster.served(), ['standby']);
+    });
+  }
+
+  it('continues from the standby copy, after volume discard standby', async () => {
+    await deployWithStandby();
+    cluster.powerOff();
+    await follow('volume discard standby', 'volume promote');
+    assert.deepEqual(cluster.served(), ['standby']);
+  });
+
+  it('starts a single replica on shared storage elsewhere', async () => {
+    const options = 'volume-opt=type=nfs,volume-opt=device=:/data';
+    await cluster.run(
+      `shoal service create -d --no-resolve-image --name db --mount source=data,target=/data,${options} db:1`,
+    );
+    cluster.nodes.addNode('node2');
+    cluster.crash();
+    assert.deepEqual(places(), []);
+    await follow('status', 'node update --label-add');
+    assert.deepEqual(places(), ['node2']);
+  });
+
+  for (const isRemovedFirst of [true, false]) {
+    it(`offers the outdated volume of a machine that rejoins only as a copy, if it was removed ${isRemovedFirst ? 'before' : 'after'} the promotion`, async () => {
+      await deployWithStandby();
+      cluster.powerOff();
+      const commands = ['shoal node rm --force node1', 'shoal volume promote data'];
+      for (const command of isRemovedFirst ? commands : commands.reverse()) await cluster.run(command);
+      cluster.nodes.rejoin('node1', 'again');
+      cluster.settle();
+      assert.deepEqual([cluster.served(), cluster.nodes.engine('again').has('data')], [['standby'], false]);
+      assert.deepEqual(
+        copies().map(({ Purpose, NodeID }) => [Purpose, NodeID]),
+        [['outdated', 'again']],
+      );
     });
   }
 
@@ -101,7 +139,7 @@ describe('the command that a message about volumes suggests', () => {
 
     it(`${effect} the outdated data of a node that is back`, async () => {
       await deployWithStandby();
-      cluster.crash();
+      cluster.powerOff();
       await cluster.run('shoal volume promote data');
       cluster.nodes.setNodeState('node1', 'ready');
       cluster.settle();
@@ -164,7 +202,7 @@ describe('the command that a message about volumes suggests', () => {
 
   it('repeats a promotion that has failed', async () => {
     await deployWithStandby();
-    cluster.crash();
+    cluster.powerOff();
     await cluster.try('shoal volume promote -d data');
     cluster.crash('node2');
     cluster.nodes.setNodeState('node2', 'ready');

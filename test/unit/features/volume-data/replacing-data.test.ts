@@ -105,10 +105,13 @@ describe('a promotion', () => {
     cluster.addStandby('node2', 40);
     cluster.setState('node1', 'down');
     assert.deepEqual(cluster.reasonsOf('db'), [
-      'waits for node1, which has the volume data (down); node2 has a copy from 2029-12-31T23:59:20Z, 40 s before its task was lost; to continue from the copy: shoal volume promote data; to start with an empty volume elsewhere: shoal service update --start-empty db',
+      'waits for node1, which has the volume data (down); node2 has a copy from 2029-12-31T23:59:20Z, 40 s before its task was lost; to continue from the copy once you have powered off node1: shoal node update --label-add shoal.powered-off=2030-01-01T00:00:00.000Z node1 && shoal volume promote data; to start with an empty volume elsewhere: shoal service update --start-empty db',
     ]);
     assert.equal(cluster.change, undefined);
-    assert.equal(cluster.problem.Command, 'shoal volume promote data');
+    assert.equal(
+      cluster.problem.Command,
+      'shoal node update --label-add shoal.powered-off=2030-01-01T00:00:00.000Z node1 && shoal volume promote data',
+    );
   });
 
   it('is not made without the label for a service that only reads', () => {
@@ -119,7 +122,10 @@ describe('a promotion', () => {
     cluster.addStandby('node2', 40);
     cluster.setState('node1', 'down');
     assert.equal(cluster.change, undefined);
-    assert.equal(cluster.problem.Command, 'shoal volume promote data');
+    assert.equal(
+      cluster.problem.Command,
+      'shoal node update --label-add shoal.powered-off=2030-01-01T00:00:00.000Z node1 && shoal volume promote data',
+    );
   });
 
   it('is offered for a volume that has disappeared too', () => {

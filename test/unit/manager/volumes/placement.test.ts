@@ -29,7 +29,11 @@ describe('placement by the volumes that nodes report', () => {
     cluster.settle();
     return cluster.nodesOf('db');
   };
-  const lose = (node: string) => nodesAfter(() => cluster.setNodeState(node, 'down'));
+  const lose = (node: string) =>
+    nodesAfter(() => {
+      cluster.setNodeState(node, 'down');
+      cluster.confirmOff(node);
+    });
   const scale = (replicas: number) => nodesAfter(() => cluster.scale('db', replicas));
 
   describe('shared storage', () => {

@@ -41,6 +41,7 @@ describe('a service with a bind mount', () => {
   };
   const lose = (node: string) => {
     cluster.setNodeState(node, 'down');
+    cluster.confirmOff(node);
     return nodes();
   };
 

@@ -309,7 +309,7 @@ describe('a service with a local volume', () => {
       cluster.commit([{ Action: 'observe', Node: { ID: id, Description: { ...Description, Engine }, Status } }]);
     }
     for (const id of ['node1', 'node2', 'node3']) cluster.hostFiles.set(id, '/srv', 'shared');
-    const home = start('db', mounting(free));
+    const home = start('db', mounting(free, { Labels: { 'shoal.volume.overlap': 'allow' } }));
     cluster.setNodeState(home, 'down');
     cluster.settle();
     assert.equal(nodesOf('db').length, 1);

@@ -63,8 +63,9 @@ describe('start-first with a volume', () => {
     ['a read-only volume', true, [{ ...data, ReadOnly: true }]],
     ['an anonymous volume', true, [{ ...data, Source: '' }]],
     ['a volume named by the task', true, [{ ...data, Source: 'data-{{.Task.ID}}' }]],
-    ['a volume of a file server', true, [withOptions(nfs)]],
-    ['a volume of a plugin', true, [withOptions({}, 'rexray')]],
+    ['a volume of a file server', false, [withOptions(nfs)]],
+    ['a volume of a plugin', false, [withOptions({}, 'rexray')]],
+    ['a read-only volume of a file server', true, [{ ...withOptions(nfs), ReadOnly: true }]],
     ['a volume that is added', true, [], [data]],
     ['a volume that is dropped', true, [data], []],
     ['a volume that is exchanged', true, [data], [{ ...data, Source: 'other' }]],
@@ -82,7 +83,7 @@ describe('start-first with a volume', () => {
       });
       assert.equal(overlaps(), applies);
       assert.equal(status()?.State, 'completed');
-      assert.equal(status()?.Message.includes('writable local volume'), !applies);
+      assert.equal(status()?.Message.includes(' concurrently'), !applies);
     });
   }
 
@@ -126,10 +127,10 @@ describe('start-first with a volume', () => {
     assert.equal(overlaps(), true);
   });
 
-  it('applies to a volume that the node reports as shared', () => {
+  it('applies to several replicas on a volume that the node reports as shared', () => {
     const Description = { Name: 'data', Driver: 'local', Options: nfs };
     cluster.commit([{ Action: 'create', Volume: { ID: 'v', NodeID: 'node1', Description } }]);
-    start([data]);
+    start([data], {}, 2);
     force();
     assert.equal(overlaps(), true);
   });
