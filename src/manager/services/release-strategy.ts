@@ -1,31 +1,18 @@
 import { namespaceService } from '../../model/service/container-options/shared-namespaces.js';
 import { isAttachedToHost } from '../../model/service/service-networks.js';
 import type { Service, ServiceSpec } from '../../model/types.js';
-import { hostMountsOf, isUnpinned } from '../../model/volume/host-mounts.js';
 import type { View } from '../../store/view.js';
 import { updatePolicyOf } from '../reconcile/policy.js';
 import { isRouted } from '../reconcile/routed-ports.js';
-import { kindsOf } from '../volumes/host-directories.js';
-import { keptMountsOf } from '../volumes/implicit-mounts.js';
-import { namedMountsOf } from '../volumes/task-volumes.js';
+import { dataOfService } from '../volumes/service-data.js';
 
 // Whether two versions of a service can run at the same time.
 
 /** Where in their containers the service's tasks can write data that outlives them; '' if nowhere. Shared file systems count. */
 export function writableDataOf(view: View, spec: ServiceSpec): string {
-  const isData = (path: string, isFile = false) => {
-    const kinds = kindsOf(view, path);
-    return kinds.has('data-file') || !(isFile || kinds.has('file') || kinds.has('special'));
-  };
-  const volumes = [...namedMountsOf(spec.TaskTemplate), ...keptMountsOf(view, spec.Name)];
+  const own = dataOfService(view, spec).find(({ isWritable, isDisposable }) => isWritable && !isDisposable);
   const isBorrowing = spec.Labels['shoal.volumes-from']?.split(',').some((source) => !source.endsWith(':ro'));
-  return (
-    volumes.find(({ ReadOnly, Target }) => !ReadOnly && Target !== '')?.Target ??
-    hostMountsOf(spec.TaskTemplate).find(
-      (mount) => mount.isWritable && !isUnpinned(spec, mount) && isData(mount.path, mount.upload?.isFile),
-    )?.target ??
-    (isBorrowing ? 'the volumes of another container' : '')
-  );
+  return own?.target ?? (isBorrowing ? 'the volumes of another container' : '');
 }
 
 /** What only one container at a time can have. */

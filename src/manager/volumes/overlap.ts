@@ -3,8 +3,7 @@ import { isJob } from '../../model/service/service-mode.js';
 import { containerName } from '../../model/task/task-names.js';
 import { isDesiredUp } from '../../model/task/task-states.js';
 import type { Mount, Node, ServiceSpec, Task } from '../../model/types.js';
-import { cleanPath, hostPathOf } from '../../model/volume/directories.js';
-import { type HostMount, hostMountsOf, isUnpinned } from '../../model/volume/host-mounts.js';
+import { hostMountsOf, isTemplatedPath, isUnpinned } from '../../model/volume/host-mounts.js';
 import {
   allowsOverlap,
   describeSource,
@@ -16,10 +15,9 @@ import {
 } from '../../model/volume/overlap.js';
 import { requestedStorageOf, storageOf } from '../../model/volume/storage.js';
 import { type View, wholeView } from '../../store/view.js';
-import { hostPathOn, usesDirectory } from './host-directories.js';
-import { type DataMount, futureTask } from './service-data.js';
+import { type DataMount, dataMountsOf, futureTask } from './service-data.js';
 import { commonSoleData, soleDataOf } from './sole-writer.js';
-import { expandedMount, namedMountsOf, namedVolumesOf } from './task-volumes.js';
+import { namedMountsOf, namedVolumesOf } from './task-volumes.js';
 
 const reasonFor = (volume: string) =>
   `two tasks must not use the writable local ${describeSource(volume)} concurrently`;
@@ -43,26 +41,17 @@ export function overlapReason(view: View, successor: Task, other: Task | undefin
   return common === undefined ? '' : reasonFor(common);
 }
 
-/** A path counts as data until the node reports something else. */
-function isDataOn(view: View, nodeID: string, { path, upload }: HostMount): boolean {
-  const kind = hostPathOn(view, nodeID, path)?.Kind ?? 'unknown';
-  return upload?.isFile ? kind === 'data-file' : !['file', 'special', 'shared'].includes(kind);
-}
-
-function dataPathsOf(view: View, task: Task) {
-  const spec = view.get('Service', task.ServiceID)?.Spec;
-  if (!spec) return [];
-  return hostMountsOf(task.Spec)
-    .filter((mount) => !isUnpinned(spec, mount) && isDataOn(view, task.NodeID, mount))
-    .map(({ path, target, isWritable }) => {
-      const written = task.Spec!.ContainerSpec!.Mounts.find(({ Target }) => cleanPath(Target) === target)!;
-      return { source: hostPathOf(expandedMount(view, task, written)) ?? path, isReadOnly: !isWritable };
-    });
+/** The host paths that only one task of a slot may use at a time. */
+function exclusiveDirectoriesOf(view: View, task: Task) {
+  if (!view.get('Service', task.ServiceID)) return [];
+  return dataMountsOf(view, task)
+    .filter(({ kind, isShared, isDisposable }) => kind === 'directory' && !isShared && !isDisposable)
+    .map(({ source, target, isWritable }) => ({ source, target, isReadOnly: !isWritable }));
 }
 
 function commonPathOf(view: View, successor: Task, other: Task): string | undefined {
-  const others = dataPathsOf(view, other);
-  return dataPathsOf(view, successor).find((own) => others.some((one) => mountsConflict(own, one)))?.source;
+  const others = exclusiveDirectoriesOf(view, other);
+  return exclusiveDirectoriesOf(view, successor).find((own) => others.some((one) => mountsConflict(own, one)))?.source;
 }
 
 /** What the node needs for its own check of a task that is placed there. */
@@ -74,7 +63,7 @@ export function exclusivePathsOf(
 ): Pick<Task, 'ExclusivePaths'> {
   const hasMounts = hasKeptVolumes || task.Spec?.ContainerSpec?.Mounts.length;
   if (!hasMounts) return {};
-  return { ExclusivePaths: { Paths: dataPathsOf(view, { ...task, NodeID }).map(({ source }) => source) } };
+  return { ExclusivePaths: { Paths: exclusiveDirectoriesOf(view, { ...task, NodeID }).map(({ source }) => source) } };
 }
 
 /** A node goes by what was true when the task was placed. Since then the path may have turned out to be no data, or a label may allow the overlap. */
@@ -82,7 +71,7 @@ function mayShareNow(view: View, task: Task, volume: string): boolean {
   if (allowsOverlap(view.get('Service', task.ServiceID)?.Spec?.Labels ?? {})) return true;
   return (
     Boolean(task.ExclusivePaths?.Paths.includes(volume)) &&
-    !dataPathsOf(view, task).some(({ source }) => source === volume)
+    !exclusiveDirectoriesOf(view, task).some(({ source }) => source === volume)
   );
 }
 
@@ -129,10 +118,16 @@ export function exclusiveVolumeOf(view: View, spec: ServiceSpec): string | undef
   );
   if (volume !== undefined) return volume.Source;
   // Before a task has run, nobody knows whether a path is a configuration file.
+  const inUse = running.flatMap((task) => exclusiveDirectoriesOf(view, task));
   return hostMountsOf(spec.TaskTemplate)
     .filter((mount) => mount.isWritable && !isOfOneTask(mount.path) && !isUnpinned(spec, mount))
-    .find((mount) => running.some((task) => usesDirectory(task, mount.path) && isDataOn(view, task.NodeID, mount)))
-    ?.path;
+    .find(({ path, target }) =>
+      inUse.some((one) =>
+        isTemplatedPath(path)
+          ? one.target === target
+          : mountsConflict(one, { source: path, target, isReadOnly: false }),
+      ),
+    )?.path;
 }
 
 function isOfOneTask(source: string): boolean {

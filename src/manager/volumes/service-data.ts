@@ -7,7 +7,7 @@ import { uploadOf } from '../../model/volume/project-mounts.js';
 import { isNamedVolume, requestedDriverOf, storageOf, type VolumeDriver } from '../../model/volume/storage.js';
 import { type View, wholeView } from '../../store/view.js';
 import { hostPathOn, kindsOf } from './host-directories.js';
-import { hasOtherMountAt } from './implicit-mounts.js';
+import { hasOtherMountAt, keptMountsOf } from './implicit-mounts.js';
 import { expandedMount } from './task-volumes.js';
 
 /** A place outside its container where a task has data. */
@@ -79,6 +79,11 @@ export function dataMountsOf(view: View, task: Task): DataMount[] {
       addVolume({ kind: 'anonymous', source: Description.Name, target, isWritable: true }, Description);
   }
   return mounts;
+}
+
+/** What data a new task of the service would have, with the anonymous volumes that it would take over. */
+export function dataOfService(view: View, spec: ServiceSpec): DataMount[] {
+  return dataMountsOf(view, { ...futureTask(spec, 1), KeptVolumes: { Mounts: keptMountsOf(view, spec.Name) } });
 }
 
 /** A task of the slot as the spec would make it, before it has a node. */

@@ -1,10 +1,10 @@
 import { repositoryDirectories } from '../../../manager/volumes/repository-directories.js';
+import { dataMountsOf, futureTask } from '../../../manager/volumes/service-data.js';
 import { ShoalError } from '../../../model/errors.js';
 import type { Service, ServiceSpec } from '../../../model/types.js';
 import {
   cleanPath,
   containsPath,
-  hostPathOf,
   isPathWithin,
   labelledDirectoriesOf,
   volumeDirectoriesLabel,
@@ -37,24 +37,24 @@ export function requireSeparateDirectories(view: View, service: Service): Servic
 /** About the repositories that a bad release could destroy, once the service is written. A sidecar may need to write there, so it is not refused. */
 export function writableRepositoryWarnings(view: View, spec: ServiceSpec): string[] {
   const own = labelledRepositoriesOf(spec);
-  if (own.length === 0 && writableMountsOf(spec).length === 0) return [];
+  if (own.length === 0 && writableDirectoriesOf(view, spec).length === 0) return [];
   const others = [...view.list('Service')].flatMap(({ Spec }) => (Spec?.Name === spec.Name ? [] : Spec!));
   const known = [...repositoryDirectories(view), ...others.flatMap(labelledRepositoriesOf)];
   const added = own.filter((one) => !known.includes(one));
-  return [...exposuresOf(spec, [...own, ...known]), ...others.flatMap((other) => exposuresOf(other, added))];
+  return [
+    ...exposuresOf(view, spec, [...own, ...known]),
+    ...others.flatMap((other) => exposuresOf(view, other, added)),
+  ];
 }
 
 const labelledRepositoriesOf = ({ Labels }: ServiceSpec) =>
   [backupLabels.repository.read(Labels) ?? ''].filter(isFolder).map(cleanPath);
 
-const writableMountsOf = ({ TaskTemplate }: ServiceSpec) =>
-  (TaskTemplate?.ContainerSpec?.Mounts ?? []).flatMap((mount) => {
-    const path = hostPathOf(mount);
-    return path === undefined || mount.ReadOnly ? [] : { path, target: cleanPath(mount.Target) };
-  });
+const writableDirectoriesOf = (view: View, spec: ServiceSpec) =>
+  dataMountsOf(view, futureTask(spec, 1)).filter(({ kind, isWritable }) => kind === 'directory' && isWritable);
 
-function exposuresOf(spec: ServiceSpec, repositories: readonly string[]): string[] {
-  return writableMountsOf(spec).flatMap(({ path, target }) => {
+function exposuresOf(view: View, spec: ServiceSpec, repositories: readonly string[]): string[] {
+  return writableDirectoriesOf(view, spec).flatMap(({ source: path, target }) => {
     const repository = repositories.find((one) => containsPath(path, one));
     return repository
       ? `${spec.Name} can delete or replace the backup repository ${repository} through its mount at ${target}: make that mount read-only, or keep the repository outside ${path}`
