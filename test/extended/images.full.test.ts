@@ -91,6 +91,7 @@ describe('images that the cluster brought', function () {
     assert.equal(rolledBack.code, 0, rolledBack.stderr);
     await haveVersions(['three', 'two']);
     assert.equal((await shoal(hosts()[0], 'stack', 'rm', 'shop')).code, 0);
+    assert.equal((await shoal(hosts()[0], 'trash', 'empty')).code, 0);
     // The last build stays until the next one takes its name.
     await haveVersions(['three'], []);
     const last = await atEngine(hosts()[0], 'image', 'ls', '-q', 'shop-web:latest');

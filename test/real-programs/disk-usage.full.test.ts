@@ -74,6 +74,7 @@ describe('the disks of real engines, with default settings', function () {
     await create('pinned', [await publish('app:1', shared)], manager());
     await create('tagged', ['--pull=always', '--no-resolve-image', await publish('app:2', shared)], manager());
     await run('service', 'rm', 'own', 'pinned', 'tagged');
+    await run('trash', 'empty');
     await noContainers(manager());
     const [before, planned] = [await diskUse(manager()), await prune('--dry-run', manager().name)];
     assert.equal((await df(manager())).Reclaimable, planned.Reclaimed);
@@ -130,6 +131,8 @@ describe('the disks of real engines, with default settings', function () {
       for (let left = 3; left > 0; left--) await build(`shoal stack deploy --detach -c compose.yml ${stack}`);
       assert.equal((await prune('-f', manager().name)).Reclaimed, 0);
       await run('stack', 'rm', stack);
+      assert.equal((await prune('-f', manager().name)).Reclaimed, 0);
+      await run('trash', 'empty');
       const [before, planned] = [await diskUse(manager()), await prune('--dry-run', manager().name)];
       const done = await prune('-f', manager().name);
       assert.deepEqual([idsOf(done), done.BuildCacheRecords], [idsOf(planned), planned.BuildCacheRecords]);
@@ -149,6 +152,7 @@ describe('the disks of real engines, with default settings', function () {
     const id = await atManager('commit', 'source', 'local:1');
     await create('local', ['local:1'], manager());
     await run('service', 'rm', 'local');
+    await run('trash', 'empty');
     await noContainers(manager());
     assert.match((await docker(manager(), 'engine', 'rmi', id)).stderr, /must be forced/);
     await atManager('create', '--name', 'holder', id);
