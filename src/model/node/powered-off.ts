@@ -8,10 +8,12 @@ const outageTime = expecting(`the time that "shoal status" shows, such as ${exam
   new Date(text).toISOString() === text ? text : undefined,
 );
 
-/** It names a time, so that a label which stays on the node says nothing about its next outage. */
+/**
+ * It names a time, so that a label which stays on the node says nothing about its next outage. It needs no feature level: managers that do not know it
+ * do not wait either, and the node that is lost may be the manager that keeps the level from rising.
+ */
 export const poweredOffLabel = labelRow('shoal.powered-off', outageTime, {
   on: 'node',
-  level: 7,
   help: 'Confirm that the node, which has been down since the given time, is powered off, so that its tasks with shared or replicated data may start elsewhere',
   example,
   guide: 'failover.md#confirm-that-a-node-is-off',

@@ -10,7 +10,7 @@ import { MachinesScenario } from './machines.js';
 import { describeState, RecoverableData, type StoredState } from './recoverable-data.js';
 
 /** Other commands wait for the task until this one is run. */
-const unblockingAdvice = /to run where the data is: ([^;]*)/;
+const unblockingAdvice = /(?:to run where the data is|on the same data; once you have powered off \S+): ([^;\n]*)/;
 
 /** Runs the owner's commands, and tells the invariants what each of them agrees to. */
 export abstract class Owner extends MachinesScenario {
