@@ -1,6 +1,5 @@
-import type { PendingRulesCheck } from '../migrations/check/check-at-start.js';
 import type { Runtime } from '../model/runtime.js';
-import type { DispatcherClient, GenericResource, NodeRole, TLSInfo } from '../model/types.js';
+import type { DispatcherClient, GenericResource, NodeRole, Routes, TLSInfo } from '../model/types.js';
 import type { DataPlane } from '../network/data-plane.js';
 import type { Encryption } from '../network/encryption/encryption.js';
 import type { HttpEntrance } from '../network/http-entrance.js';
@@ -92,4 +91,12 @@ export interface NodeWorkerOptions
   /** Calls back when `tlsInfo` changes. Returns the unsubscribe function. */
   onTLSChange: (call: () => void) => () => void;
   events: WorkerEvents;
+}
+
+/** The check of a node that has firewall rules of its own, and learns only from a manager what they have matched so far. */
+export interface PendingRulesCheck {
+  /** Engine labels that the node reports instead of its own, until it has passed. */
+  labels(): Readonly<Record<string, string>>;
+  /** Whether the node may apply the routes. Calls `onPassed` for the first that it may. */
+  admits(routes: Pick<Routes, 'Peers'>, onPassed: () => void): boolean;
 }
