@@ -6081,6 +6081,9 @@ components:
           type: boolean
         AcceptsDataLoss:
           type: boolean
+        AcceptedLosses:
+          type: string
+          description: the IDs of single losses, separated by commas
     GitRunStatus:
       type: object
       properties:

@@ -70,7 +70,7 @@ export const networkCommands: readonly CommandEntry[] = [
 
 export const serviceCommands: readonly CommandEntry[] = [
   entry('create', 'Create a new service', () =>
-    import('./service/create.js').then((m) => withMessageFlag(m.serviceCreate)),
+    import('./service/create.js').then((m) => withMessageFlag(withDataGuard(m.serviceCreate))),
   ),
   shoalEntry('diff', 'Show the changes that an update would make to a service', () =>
     import('./service/diff.js').then((m) => m.serviceDiff),

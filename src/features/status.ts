@@ -2,7 +2,7 @@
 export { autoscalingStatus } from './autoscaling/status.js';
 export { canariesStatus } from './canaries/status.js';
 export { clusterUpgradeStatus } from './cluster-upgrade/status.js';
-export { dataGuardStatus } from './data-guard/status.js';
+export { dataGuardStatus } from './data-guard/late-writes.js';
 export { downtimeStatus } from './downtime/status.js';
 export { gitStatus } from './git-deploy/status.js';
 export { hostPathsStatus } from './host-paths/status.js';

@@ -32,11 +32,11 @@ export class ShoalError extends Error {
   /** Where a program needs to know more than the code. They do not pass from node to node. */
   readonly reasons: Reason[];
 
-  constructor(code: ErrorCode, message: string, options?: { cause?: unknown; reason?: Reason }) {
+  constructor(code: ErrorCode, message: string, options?: { cause?: unknown; reason?: Reason | Reason[] }) {
     super(message, options);
     this.name = 'ShoalError';
     this.code = code;
-    this.reasons = options?.reason ? [options.reason] : [];
+    this.reasons = [options?.reason ?? []].flat();
   }
 
   /** HTTP status of the REST answer. */

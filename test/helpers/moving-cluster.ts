@@ -33,7 +33,9 @@ export class MovingCluster extends VolumeCluster {
 
   /** With a task on node2, and the volume if that is not there yet. */
   async addService(name: string, stack: string, Source: string, constraints: string[] = [], over = {}): Promise<void> {
-    const { status, text } = await this.deploy(mounting(name, stack, { Source }, constraints, over));
+    // All of them run the same program, so one that shares a volume is a second writer.
+    const accepting = { 'Shoal-Data-Loss': 'accept' };
+    const { status, text } = await this.deploy(mounting(name, stack, { Source }, constraints, over), accepting);
     if (status >= 400) throw new Error(text);
     this.addTask(name, 'node2');
     if (this.backend.view.volumeOn('n2', Source)) return;

@@ -81,21 +81,17 @@ describe('the data in anonymous volumes, on a real engine', function () {
     await run('service rm blog');
   });
 
-  it("comes back by the commands of the status, after Docker's client has replaced it", async () => {
+  it("is replaced by Docker's client only with the label that the refusal names", async () => {
     await create('wiki', 'app:1');
     await inTask('wiki', 'echo page | tee /code/page /db/rows');
     await printed(`${release('wiki')} --dry-run`, /the change was refused/);
     const byDocker = async (line: string) => (await docker(host(), 'cluster', ...wordsOf(line))).stderr;
-    assert.match(await byDocker(release('wiki')), /start without the data in \/code/);
-    assert.equal(await inTask('wiki', 'cat /code/lib/release'), '2');
-    await run(await printed('status', /shoal volume promote .*/));
-    await run('service restart wiki');
+    const [label] = /shoal\.accept-data-loss=\S+/.exec(await byDocker(release('wiki')))!;
     assert.equal(await inTask('wiki', 'cat /code/page'), 'page');
-    await printed('status', /Nothing needs/);
-    await byDocker('service update -q --mount-add type=tmpfs,dst=/db wiki');
-    await run(await printed('status', /shoal service rollback .*/));
+    assert.match(await byDocker(`${release('wiki')} --label-add ${label}`), /start without the data in \/code/);
+    assert.equal(await inTask('wiki', 'cat /code/lib/release'), '2');
+    assert.match(await byDocker('service update -q --mount-add type=tmpfs,dst=/db wiki'), /the change was refused/);
     assert.equal(await inTask('wiki', 'cat /db/rows'), 'page');
-    await printed('status', /Nothing needs/);
     await run('service rm wiki');
   });
 

@@ -23,7 +23,8 @@ const lastNumber = ({ cluster }: CheckedDeployer) => [...cluster.store.list('Dep
 /** Generated changes drop mounts and backups. The owner reads the refusal, and does what it says. */
 async function acceptingLosses(run: CheckedDeployer['deploy']): ReturnType<CheckedDeployer['deploy']> {
   const outcome = await run();
-  return outcome.warnings.includes('To continue anyway, add --accept-data-loss') ? run('--accept-data-loss') : outcome;
+  const isForData = outcome.warnings.some((line) => line.startsWith('To continue anyway, add --accept-data-loss'));
+  return isForData ? run('--accept-data-loss') : outcome;
 }
 
 /** Returns what it has met: incidents, the first words of effects, and the labels of services. */

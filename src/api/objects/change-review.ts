@@ -10,9 +10,13 @@ export interface ReviewedChange {
 
 export interface ReviewRequest {
   view: View;
-  now_ms: number;
-  /** Undefined for Docker's clients. */
-  onDataLoss: 'refuse' | 'accept' | undefined;
+  acceptsAllLosses: boolean;
+  /** By their IDs. Labels of the change may name more. */
+  acceptedLosses: readonly string[];
+  /** How its client can accept a loss. `command`: it cannot, and has to use Shoal's command. */
+  acceptsBy: 'flag' | 'label' | 'command';
+  /** It is one request of a client that deploys a stack service by service, and has paths of its own machine. */
+  isFromDocker: boolean;
   /** Of a drain that has been asked to move them, or not to. */
   movesVolumes?: boolean | undefined;
 }

@@ -2,15 +2,19 @@ import * as reviews from '../../features/change-reviews.js';
 import { ShoalError } from '../../model/errors.js';
 import { stackOf } from '../../model/service/stack-label.js';
 import type { OperationInit, Service } from '../../model/types.js';
-import { dataLossHeader, lossScopeHeader } from '../../model/volume/data-loss.js';
+import { acceptedLossesHeader, dataLossHeader, lossScopeHeader } from '../../model/volume/data-loss.js';
 import type { View } from '../../store/view.js';
 import type { Api, RequestContext } from '../http/request-context.js';
 import type { ReviewedChange, ReviewRequest } from './change-review.js';
 
-export function dataLossChoice({ request }: RequestContext): ReviewRequest['onDataLoss'] {
+export function dataLossChoice({ request }: RequestContext): 'refuse' | 'accept' | undefined {
   const choice = request.headers[dataLossHeader.toLowerCase()];
   if (choice === undefined || choice === 'refuse' || choice === 'accept') return choice;
   throw new ShoalError('invalid-argument', `the header ${dataLossHeader} must be refuse or accept`);
+}
+
+export function acceptedLossesOf({ request }: RequestContext): string[] {
+  return String(request.headers[acceptedLossesHeader.toLowerCase()] ?? '').split(/\s*,\s*/);
 }
 
 /** Clients remove a stack service by service. Throws at the first if a later one would be refused. */
@@ -28,12 +32,17 @@ export function reviewChange(
   context: RequestContext,
   view: View,
   operations: OperationInit[],
-  { movesVolumes }: Pick<ReviewRequest, 'movesVolumes'> = {},
+  { movesVolumes, isDeployment }: Pick<ReviewRequest, 'movesVolumes'> & { isDeployment?: boolean } = {},
 ): ReviewedChange & { warnings: string[] } {
-  const request = {
+  const choice = dataLossChoice(context);
+  // Docker's API takes no labels with a rollback.
+  const takesLabels = !context.query.get('rollback') && !operations.some(({ Cluster }) => Cluster);
+  const request: ReviewRequest = {
     view,
-    now_ms: api.clock.now(),
-    onDataLoss: dataLossChoice(context),
+    acceptsAllLosses: choice === 'accept',
+    acceptedLosses: acceptedLossesOf(context),
+    acceptsBy: choice ? 'flag' : takesLabels ? 'label' : 'command',
+    isFromDocker: !choice && !isDeployment,
     movesVolumes,
   };
   let change: ReviewedChange = { operations, findings: [] };

@@ -168,10 +168,6 @@ async function update(api: Api, context: RequestContext): Promise<void> {
     const view = await manager.read();
     const current = resolveReference(view, 'Service', context.params.id!);
     if (!isUpToDate(current, version)) throw outOfSequenceError();
-    if (rollback === '' && !startsEmpty && onlyAcceptsLosses(context, current, body)) {
-      await propose(api, manager, [updateIfUnchanged('Service', { ...current, DataLosses: undefined })]);
-      break;
-    }
     const asked = withProtections(booleanParameter(context, 'removeLabels') ? undefined : current.Spec, body);
     const given = current.Release ? withNetworkIDs(view, asked) : asked; // a name would pass for a new release
     const change = {
@@ -235,12 +231,6 @@ function serviceWrite(
     isRestored: stackRollback !== undefined,
     runsJobs: stackRollback?.runsJobs,
   };
-}
-
-/** Such a request dismisses a problem, and is no update: a rollback still leads where it did, and no job runs again. */
-function onlyAcceptsLosses(context: RequestContext, { DataLosses, Spec }: Service, given: ServiceSpec): boolean {
-  if (!DataLosses || isDryRun(context) || booleanParameter(context, 'resolveImage')) return false;
-  return dataLossChoice(context) === 'accept' && specChanges('ServiceSpec', Spec, given).length === 0;
 }
 
 function warningsOf(view: View, spec: ServiceSpec): string[] {

@@ -1,6 +1,7 @@
 import { stringifyJSON } from '../../model/encoding/exact-json.js';
 import type { ErrorCode } from '../../model/errors.js';
 import { tryParseJSON } from '../../model/text.js';
+import type { ReasonInit } from '../../model/types.js';
 
 /** What the daemon answered a request that failed, in its words. */
 export class ApiError extends Error {
@@ -9,6 +10,7 @@ export class ApiError extends Error {
     readonly status: number,
     message: string,
     readonly code?: ErrorCode,
+    readonly reasons: readonly ReasonInit[] = [],
   ) {
     super(message);
   }
@@ -36,9 +38,14 @@ export async function request(
   if (response.ok) return response;
   const text = await response.text().catch(() => '');
   // A proxy in between answers in its own format.
-  const answer = (tryParseJSON(text) ?? {}) as { message?: unknown; code?: ErrorCode };
+  const answer = (tryParseJSON(text) ?? {}) as { message?: unknown; code?: ErrorCode; Reasons?: ReasonInit[] };
   const message = String(answer.message ?? text.trim());
-  throw new ApiError(response.status, message || `The manager responded with status ${response.status}.`, answer.code);
+  throw new ApiError(
+    response.status,
+    message || `The manager responded with status ${response.status}.`,
+    answer.code,
+    answer.Reasons,
+  );
 }
 
 export async function requestJSON<T>(...args: Parameters<typeof request>): Promise<T> {

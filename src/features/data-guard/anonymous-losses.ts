@@ -164,7 +164,6 @@ function describeLost(service: Service, all: readonly LostVolume[]): DataLoss[] 
       services,
       message: `${start} ${Target}: ${why}`,
       remedy,
-      subject: { Target },
     });
     if (hasOtherMountAt(TaskTemplate, Target))
       return loss(

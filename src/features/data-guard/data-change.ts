@@ -1,5 +1,5 @@
 import { complete } from '../../model/encoding/codec.js';
-import type { OperationInit, RecordedLoss } from '../../model/types.js';
+import type { OperationInit } from '../../model/types.js';
 import type { ObjectKind, ObjectTypes } from '../../store/kinds.js';
 import type { View } from '../../store/view.js';
 
@@ -14,12 +14,8 @@ export interface DataLoss {
   /** By name. */
   services: readonly string[];
   message: string;
-  /** How to avoid it, as a clause. Only a loss that its owner has not asked for has one, and stops Shoal's commands. */
+  /** How to avoid it, as a clause. Only a loss that its owner has not asked for has one, and stops the change. */
   remedy?: string | undefined;
-  /** It is no loss if the client's next request is about the other service, as may be with `docker stack deploy`. So it is not stored. */
-  isUncertain?: boolean;
-  /** What shows later that it was undone. */
-  subject?: Partial<Pick<RecordedLoss, 'Source' | 'Target' | 'NewTarget' | 'Label'>>;
 }
 
 const changedKinds = ['Service', 'Node', 'Cluster', 'VolumeChange'] as const;

@@ -2,17 +2,27 @@ import type { OperationInit, Service } from '../../model/types.js';
 import { type View, wholeView } from '../../store/view.js';
 import { anonymousOfRemoved, anonymousOfUpdate } from './anonymous-losses.js';
 import { type DataChange, type DataLoss, viewAfter } from './data-change.js';
+import { mistakenPaths } from './mistaken-paths.js';
 import { lossesOfCreated, mountLosses } from './mount-losses.js';
 import { lossesOfNode } from './node-losses.js';
 import { openedPorts, openedRoutes } from './opened-routes.js';
 import { protectionLosses, protectionOfRemoved } from './protection-losses.js';
+import { anonymousOfRenamed, reopenedRoutes } from './removed-predecessors.js';
 import { renamedWriters, writersOfOtherStacks } from './second-writers.js';
 
-/**
- * The one check: compares the data that tasks have with what they will have after the operations. `movesVolumes`: of a drain that has been asked
- * to move them, or not to.
- */
-export function findDataLosses(view: View, operations: readonly OperationInit[], movesVolumes?: boolean): DataLoss[] {
+interface Circumstances {
+  /** Of a drain that has been asked to move them, or not to. */
+  movesVolumes?: boolean | undefined;
+  /** The client deploys a stack service by service, and sends paths of its own machine. */
+  isFromDocker?: boolean;
+}
+
+/** The one check: compares the data that tasks have with what they will have after the operations. */
+export function findDataLosses(
+  view: View,
+  operations: readonly OperationInit[],
+  { movesVolumes, isFromDocker = false }: Circumstances = {},
+): DataLoss[] {
   const before = wholeView(view);
   const change = { before, after: viewAfter(before, operations) };
   const ids = [...new Set(operations.map(({ ID, Service, Node }) => Service?.ID || Node?.ID || ID || ''))];
@@ -22,17 +32,27 @@ export function findDataLosses(view: View, operations: readonly OperationInit[],
   const written = ids.flatMap((id) => change.after.get('Service', id) ?? []);
   const created = written.filter(({ Spec }) => !before.byName('Service', Spec!.Name));
   return [
-    ...created.flatMap((service) => [...lossesOfCreated(change, service), ...renamedWriters(change, service, ids)]),
+    ...created.flatMap((service) => [
+      ...lossesOfCreated(change, service),
+      ...renamedWriters(change, service, ids, isFromDocker),
+    ]),
+    ...created.flatMap((service) => reopenedRoutes(change, service)),
+    ...(isFromDocker ? created : []).flatMap((service) => anonymousOfRenamed(change, service)),
     ...written.flatMap((service) => writersOfOtherStacks(change, service)),
-    ...services.flatMap((service) => lossesOfService(change, service)),
+    ...(isFromDocker ? written : []).flatMap((service) => mistakenPaths(change, service)),
+    ...services.flatMap((service) => lossesOfService(change, service, isFromDocker)),
     ...openedRoutes(change, services),
     ...nodes.flatMap((node) => lossesOfNode(change, node, movesVolumes)),
   ];
 }
 
-function lossesOfService(change: DataChange, old: Service): DataLoss[] {
+function lossesOfService(change: DataChange, old: Service, isFromDocker: boolean): DataLoss[] {
   const next = change.after.byName('Service', old.Spec!.Name);
-  if (next === undefined) return [...protectionOfRemoved(change, old), ...anonymousOfRemoved(change, old)];
+  if (next === undefined) {
+    const losses = [...protectionOfRemoved(change, old), ...anonymousOfRemoved(change, old)];
+    // Docker's clients go on after a refused removal, and would leave half a stack.
+    return isFromDocker ? losses.map((loss) => ({ ...loss, remedy: undefined })) : losses;
+  }
   // The cluster's settings have one warning for all services.
   if (next === old) return protectionLosses(change, old, next).filter(({ remedy }) => remedy);
   return [

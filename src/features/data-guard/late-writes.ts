@@ -1,4 +1,4 @@
-import { newProblem } from '../../manager/status/judgement.js';
+import { type FeatureStatus, newProblem } from '../../manager/status/judgement.js';
 import { abbreviatedList, nodeDisplayName, nodeNameByID, nodeReferenceByID } from '../../model/node/node-names.js';
 import { quoteShellWord } from '../../model/shell-words.js';
 import type { Problem } from '../../model/status/report.js';
@@ -9,13 +9,16 @@ import { shortTime } from '../../model/wording.js';
 import type { View } from '../../store/view.js';
 import { wouldKeep } from '../volume-data/mounts/retire-volumes.js';
 import { latestTasksOf } from '../volume-data/mounts/writable-mounts.js';
+import type {} from './problem-codes.js';
 
 // A task leaves an unwritten anonymous volume behind, or no stateless image with a VOLUME could fail over. But its node's last look may be outdated.
 
-export const lateWriteProblems = (view: View): Problem[] => [
-  ...[...view.list('Node')].flatMap((node) => uncheckedProblem(view, node) ?? []),
-  ...[...view.list('VolumeCopy')].flatMap((copy) => leftBehindProblem(view, copy) ?? []),
-];
+export const dataGuardStatus: FeatureStatus = {
+  problems: (view) => [
+    ...[...view.list('Node')].flatMap((node) => uncheckedProblem(view, node) ?? []),
+    ...[...view.list('VolumeCopy')].flatMap((copy) => leftBehindProblem(view, copy) ?? []),
+  ],
+};
 
 const targetOf = ({ Anonymous, Name }: VolumeDescription) =>
   Anonymous?.Target ?? parseAnonymousName(Name)?.target ?? '';

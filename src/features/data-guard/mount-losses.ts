@@ -34,9 +34,10 @@ export function mountLosses({ before, after }: DataChange, old: Service, next: S
     const moved = same.find((one) => !mountAt(old.Spec, cleanPath(one.Target))) ?? same[0];
     if (moved) {
       if (nodesWithData(before, old, mount).length === 0) return [];
-      const loss = lossOfMove(old, written, Target, moved);
-      // Another mount at the old path shows intent.
-      return successor ? { ...loss, remedy: undefined } : loss;
+      const message = `new tasks of ${Name} have the data of ${Source} in ${moved.Target}, and no longer in ${Target}`;
+      // After a typo in the target, the program writes into its container. Another mount at the old path shows intent.
+      const remedy = `leave ${written} mounted at ${Target}, unless the program uses ${cleanPath(moved.Target)}`;
+      return { services: [Name], message, remedy: successor ? undefined : remedy };
     }
     const reachesIt = (one: Mount) =>
       isSame(one) || (!one.ReadOnly && hostPathOf(mount) && isPathWithin(Source, hostPathOf(one) ?? '-'));
@@ -47,30 +48,8 @@ export function mountLosses({ before, after }: DataChange, old: Service, next: S
     const instead = successor && sourceOfMount(successor);
     const message = `new tasks of ${Name} start without the data in ${Target}: it stays in ${Source} on ${nodes}${instead ? `, and they get ${instead}` : ''}`;
     const hint = hostPathOf(mount) ? '' : `; in a stack file, give the volume "name: ${Source}"`;
-    const remedy = wasLost(old, instead, Target) ? undefined : `leave ${written} mounted at ${Target}${hint}`;
-    return { services: [Name], message, remedy, subject: { Source, Target } };
+    return { services: [Name], message, remedy: `leave ${written} mounted at ${Target}${hint}` };
   });
-}
-
-const wasLost = ({ DataLosses }: Service, source: string | undefined, target: string) =>
-  DataLosses?.Losses.some(({ Source, Target }) => Source === source && Target === target);
-
-/**
- * After a typo in the target, the program writes into its container. Only the repair of a stored loss is known to be no typo: the
- * rollback of a correction restores one. `written`: the source as the owner knows it.
- */
-function lossOfMove(old: Service, written: string, from: string, moved: Mount): DataLoss {
-  const [{ Name }, Source, NewTarget] = [old.Spec!, sourceOfMount(moved), cleanPath(moved.Target)];
-  const message = `new tasks of ${Name} have the data of ${Source} in ${moved.Target}, and no longer in ${from}`;
-  if (wasLost(old, Source, NewTarget)) return { services: [Name], message };
-  // After two typos in a row, the data belongs where it was before the first.
-  const Target = old.DataLosses?.Losses.find((one) => one.Source === Source && one.NewTarget === from)?.Target ?? from;
-  return {
-    services: [Name],
-    message,
-    remedy: `leave ${written} mounted at ${Target}, unless the program uses ${NewTarget}`,
-    subject: { Source, Target, ...(!mountAt(old.Spec, NewTarget) && { NewTarget }) },
-  };
 }
 
 /** The data of a removed service of the same name that nothing mounts. Names are reused for unrelated services, so only a replaced project directory stops a command. */
@@ -94,8 +73,7 @@ export function lossesOfCreated({ before, after }: DataChange, service: Service)
         .get('StackProject', stackOf(service))
         ?.Mounts.find((one) => one.Service === Name && one.Path && one.Source === Directory);
       if (!former || !mountAt(service.Spec, former.Target)) return { services: [Name], message };
-      const { Path, Source, Target } = former;
-      return { services: [Name], message, remedy: `mount ${Path} at ${Target}`, subject: { Source, Target } };
+      return { services: [Name], message, remedy: `mount ${former.Path} at ${former.Target}` };
     })
     .filter((loss, at, all) => all.findIndex(({ message }) => message === loss.message) === at);
 }

@@ -45,7 +45,6 @@ export function openedRoutes({ before, after }: DataChange, changed: readonly Se
       services: [next.ServiceName],
       message: `this change serves ${old.Hosts[0] ?? old.ServiceName}${old.Match?.Value ?? ''} without its ${lost.join(' and its ')}`,
       remedy: `deploy ${next.ServiceName} with the route's labels, including ${labels.join(', ')}; in a stack file, below deploy.labels. To see them: shoal service inspect ${old.ServiceName}`,
-      isUncertain: true,
     };
   });
 }

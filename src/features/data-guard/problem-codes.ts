@@ -4,11 +4,6 @@ declare module '../../model/status/problem-codes.js' {
   interface ProblemCodes {
     // Changes that lose data: guide/volumes.md
     /**
-     * A change by a Docker client or the dashboard has left data of a service behind, or has ended its backups or copies.
-     * @fix Restore the mount or label. If the change was intended, run `shoal service update --accept-data-loss SERVICE`. The warning expires after 7 days.
-     */
-    'data-loss': 'problem';
-    /**
      * Tasks have left a node that is down. Their anonymous volumes had no data at the node's last check, but may have some now.
      * @fix If the services keep data there, bring the node back.
      */

@@ -7,7 +7,6 @@ import { parseAnonymousName } from '../../model/volume/aliases.js';
 import { isPathWithin, labelledDirectoriesOf, volumeDirectoriesLabel } from '../../model/volume/directories.js';
 import { hostMountsOf } from '../../model/volume/host-mounts.js';
 import type { View } from '../../store/view.js';
-import { clusterBackupLabels } from '../volume-data/backups/cluster-labels.js';
 import { backupLabels, manual } from '../volume-data/backups/labels.js';
 import { backupLabelsOf } from '../volume-data/backups/settings.js';
 import { volumeDataLabels } from '../volume-data/labels.js';
@@ -18,7 +17,7 @@ import type { DataChange, DataLoss } from './data-change.js';
 const { times, repository, command } = backupLabels;
 const { copies } = volumeDataLabels;
 
-type Ended = Pick<DataLoss, 'remedy' | 'subject'> & { what: string };
+type Ended = Pick<DataLoss, 'remedy'> & { what: string };
 
 /** The backups and copies that an update, a rollback or the cluster's settings end. */
 export const protectionLosses = (change: DataChange, old: Service, next: Service): DataLoss[] =>
@@ -52,7 +51,7 @@ function endedSettings({ before, after }: DataChange, old: Service, next: Servic
     const isByCluster = old === next && !has && backupsOf(before, old).length > 0;
     ended.push({
       what,
-      ...(isByCluster && { remedy, subject: { Label: clusterBackupLabels.times.name } }),
+      ...(isByCluster && { remedy }),
     });
   }
   if (had && times.read(had) !== manual && times.read(has) === manual)
@@ -75,7 +74,7 @@ function droppedData({ before, after }: DataChange, old: Service, next: Service)
     const remedy = `deploy the project with shoal stack deploy, or list ${path} in the label ${volumeDirectoriesLabel}`;
     return {
       ...ending(path),
-      ...(isInUse && { remedy, subject: { Label: volumeDirectoriesLabel.name, Source: path } }),
+      ...(isInUse && { remedy }),
     };
   };
   // Without replicas, all of their volumes are backed up.

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { isJob } from '../../model/service/service-mode.js';
 import { stackOf } from '../../model/service/stack-label.js';
 import type { Mount, Service, ServiceSpec } from '../../model/types.js';
@@ -12,7 +13,12 @@ import { nodesWithData, sourceOfMount } from './mount-losses.js';
  * A service that is renamed in its Compose file keeps running under its old name, on the same data. `namedIDs`: the services that the change
  * writes or checks, which in a deployment are those that it has or spares from pruning.
  */
-export function renamedWriters({ before }: DataChange, created: Service, namedIDs: readonly string[]): DataLoss[] {
+export function renamedWriters(
+  { before }: DataChange,
+  created: Service,
+  namedIDs: readonly string[],
+  isFromDocker: boolean,
+): DataLoss[] {
   const [spec, stack] = [created.Spec!, stackOf(created)];
   if (stack === '' || isJob(spec.Mode) || allowsOverlap(spec.Labels)) return [];
   const isWrittenByBoth = (mount: Mount) =>
@@ -22,11 +28,12 @@ export function renamedWriters({ before }: DataChange, created: Service, namedID
     if (stackOf(old) !== stack || namedIDs.includes(old.ID) || !runSameProgram(old.Spec!, spec)) return [];
     const mount = mountsIn(old.Spec).find((one) => isWrittenByBoth(one) && nodesWithData(before, old, one).length > 0);
     if (mount === undefined || isJob(old.Spec!.Mode) || old.Spec!.Mode?.Replicated?.Replicas === 0) return [];
+    // Docker's next request may be about the old service. With other variables, an image often plays another role.
+    const mayBeSibling = isFromDocker && !isDeepStrictEqual(variablesOf(old.Spec!), variablesOf(spec));
     return {
       services: [spec.Name],
       message: `${spec.Name} and ${Name} run the same program on the data in ${sourceOfMount(mount)}, and two writers can corrupt it`,
-      remedy: `deploy with --prune, which removes ${Name} before ${spec.Name} starts`,
-      isUncertain: true,
+      remedy: mayBeSibling ? undefined : `deploy with --prune, which removes ${Name} before ${spec.Name} starts`,
     };
   });
 }
@@ -50,7 +57,6 @@ export function writersOfOtherStacks({ before }: DataChange, next: Service): Dat
       services: [Name],
       message: `${Name} and ${other.Spec!.Name} can both write to ${sourceOfMount(mount)}, and two writers can corrupt data`,
       remedy: `give ${Name} a volume of its own, or add :ro if it only reads. If you renamed the stack, first run: shoal stack rm ${stackOf(other)}. To share the path, add ${volumeOverlapLabel}: allow below deploy.labels`,
-      isUncertain: true,
     };
   });
 }
@@ -62,6 +68,8 @@ function writtenProjectPaths(service: Service): Mount[] {
     return !ReadOnly && path !== undefined && path.split('/')[0] !== '..';
   });
 }
+
+const variablesOf = ({ TaskTemplate }: ServiceSpec) => TaskTemplate?.ContainerSpec?.Env.toSorted();
 
 const placeOf = (mount: Mount) =>
   JSON.stringify([sourceOfMount(mount), mount.VolumeOptions?.Subpath ?? '', cleanPath(mount.Target)]);

@@ -1,7 +1,9 @@
 import { useState } from 'preact/hooks';
 import { Dialog } from '../../dashboard/components/dialog.js';
+import { LossConsent } from '../../dashboard/components/loss-consent.js';
 import { request } from '../../dashboard/data/api.js';
 import { useCluster } from '../../dashboard/data/live-connection.js';
+import { accepting, type Loss, lossesOf } from '../../dashboard/data/losses.js';
 import { mayAct } from '../../dashboard/data/session.js';
 import type { FeaturePanels } from '../../dashboard/feature-panels.js';
 import { stackPath } from '../stacks/panel/requests.js';
@@ -19,13 +21,21 @@ function StopOrStart({ stack }: { stack: string }) {
   const services = useCluster().list('services');
   const [asked, setAsked] = useState<keyof typeof effects>();
   const [problem, setProblem] = useState('');
+  const [losses, setLosses] = useState<readonly Loss[]>([]);
+  const [acceptsLosses, setAcceptsLosses] = useState(false);
   const action = services.some((one) => one.stack === stack && one.health.IsStopped) ? 'Start' : 'Stop';
   const close = () => {
     setAsked(undefined);
     setProblem('');
+    setLosses([]);
+  };
+  const showRefusal = (error: Error) => {
+    setProblem(lossesOf(error).length > 0 ? '' : error.message);
+    setLosses([...losses, ...lossesOf(error)]);
+    setAcceptsLosses(false);
   };
   const send = () =>
-    request('POST', stackPath(stack, asked!.toLowerCase())).then(close, (error: Error) => setProblem(error.message));
+    request('POST', stackPath(stack, asked!.toLowerCase()), { headers: accepting(losses) }).then(close, showRefusal);
   return (
     <>
       <button type="button" onClick={() => setAsked(action)}>
@@ -36,12 +46,13 @@ function StopOrStart({ stack }: { stack: string }) {
           title={`${asked} ${stack}`}
           onClose={close}
           actions={
-            <button type="button" class="primary" onClick={send}>
+            <button type="button" class="primary" disabled={losses.length > 0 && !acceptsLosses} onClick={send}>
               {asked} the stack
             </button>
           }
         >
           <p>{effects[asked]}</p>
+          <LossConsent losses={losses} isGiven={acceptsLosses} onChange={setAcceptsLosses} />
           <p role="alert" class="problem">
             {problem}
           </p>

@@ -201,7 +201,7 @@ const labels = (rule: TokenRule<string>, names: string, group = '') => each(rule
 export const labelRules: Readonly<Record<string, TokenRule<string>>> = {
   ...labels('own', 'sticky source drain hold discovery count-requests', 'lb.'),
   ...labels('own', 'ports.PORT ports.target.PORT external-links expose depends-on placement rebalance notify'),
-  ...labels('own', 'masked'),
+  ...labels('own', 'masked accept-data-loss'),
   ...labels('own', 'job.run at-most-one at-most-one.lease listen listen.timeout recovery.hold schedule'),
   ...labels('own', 'timezone overlap deadline image suspend', 'schedule.'),
   ...labels('own', 'replicas share duration tolerance min-requests promote', 'canary.'),

@@ -19,6 +19,7 @@ import { priorityLabel, strategyLabel } from '../service/placement-labels.js';
 import { discoveryLabel } from '../service/proxy-discovery.js';
 import { balancerLabels, portLabels } from '../service/shoal-labels.js';
 import { localRestartsLabel } from '../task/local-restarts.js';
+import { acceptLossLabels } from '../volume/data-loss.js';
 import { unpinnedLabel } from '../volume/host-mounts.js';
 import { volumeOverlapLabel } from '../volume/overlap.js';
 import { projectLabels } from '../volume/project-mounts.js';
@@ -44,6 +45,7 @@ export const labelTable: readonly LabelRow[] = [
   volumeOverlapLabel,
   volumeLossLabel,
   unpinnedLabel,
+  ...acceptLossLabels,
   ...Object.values(projectLabels),
   nodeEncryptionLabel,
   proxySubnetLabel,

@@ -245,8 +245,8 @@ export interface ReasonFacts {
 
   /** The field at this path has an invalid value. `problem` is a human-readable explanation. */
   'invalid-field': 'field' | 'problem';
-  /** The change would lose data or end its backups, and the request has `Shoal-Data-Loss: refuse`. */
-  'data-at-risk': never;
+  /** The change would lose data or its protection. There is one reason for each loss, and `id` accepts it. */
+  'data-at-risk': 'id' | 'message' | 'remedy';
 }
 
 export type ReasonCode = keyof ReasonFacts;

@@ -150,7 +150,8 @@ export function rememberStack(cluster: StackCluster): () => void {
   const former = cluster.services().map((service) => ({ spec: service.Spec!, meaning: meaningOf(cluster, service) }));
   return () => {
     const expected = former.map(({ spec, meaning }) => {
-      const { Labels } = withProtections(cluster.store.byName('Service', spec.Name)?.Spec, spec);
+      const present = cluster.store.byName('Service', spec.Name)?.Spec;
+      const { [recoveryLabels.hold.name]: _, ...Labels } = withProtections(present, spec).Labels;
       return [spec.Name, { ...(meaning as object), Labels }];
     });
     const present = cluster.services().map((service) => [service.Spec!.Name, meaningOf(cluster, service)]);

@@ -75,7 +75,7 @@ export async function useFeatures(level: number, recording: Recording): Promise<
   await useLevel5(recording);
   // Flags that later releases do not have.
   if (level === 6) await recording.shoal('swarm update --rollback-target previous --task-ports closed');
-  await useLevel6(recording);
+  await useLevel6(level, recording);
   await useLevel6Data(recording);
   await useLevel6Backups(recording);
   await useLevel6Releases(recording);
@@ -163,7 +163,7 @@ async function useLevel5({ manager, shoal, file }: Recording): Promise<void> {
 }
 
 /** A takeover, a project with data and two versions of an upload, a new backup password, a stack from git, a stopped stack, and a mistyped mount. */
-async function useLevel6({ manager, shoal, file }: Recording): Promise<void> {
+async function useLevel6(level: number, { manager, shoal, file }: Recording): Promise<void> {
   const labels = [`--label=${composeLabels.project}=wiki`, `--label=${composeLabels.service}=web`];
   const { code, stderr } = await docker(
     manager,
@@ -194,9 +194,9 @@ async function useLevel6({ manager, shoal, file }: Recording): Promise<void> {
   await shoal('token create --role operate --stack forum --allow-builds builder');
   const forum = 'services: {web: {image: "shoal/web:1", volumes: ["posts:/posts"]}}\nvolumes: {posts: {}}';
   await shoal('stack deploy -c', file('forum.yaml', forum), 'forum');
-  // Only the loss of a client that cannot accept it is stored.
+  // Only 0.5.0 stores a loss, for a client that cannot accept it.
   const mistyped = ['--mount-rm=/posts', '--mount-add=source=forum_posts,target=/post'];
-  await dockerOutput(manager, 'service', 'update', '--quiet', ...mistyped, 'forum_web');
+  if (level === 6) await dockerOutput(manager, 'service', 'update', '--quiet', ...mistyped, 'forum_web');
   await shoal('stack stop --retry-after 30m --page', file('maintenance.html', '<p>Back soon</p>'), 'forum');
 }
 

@@ -93,6 +93,26 @@ describe('stacks in the dashboard', () => {
     assert.deepEqual([imageOf('blog_web'), imageOf('blog_cache')], ['web:1', 'cache:1']);
   });
 
+  it('are deployed with a loss only once the user has accepted it', async () => {
+    const deploy = async (more: string) => {
+      await page.goto(`${dashboard.url}#/stacks`);
+      await page.getByRole('link', { name: 'Deploy a stack' }).click();
+      await page.getByLabel('Name of the stack').fill('wiki');
+      await page.getByLabel('Compose file').fill(`services: {web: {image: "web:1", ${more}}}`);
+      await showDryRun();
+    };
+    const button = () => dialog().getByRole('button', { name: 'Deploy' });
+    await deploy('deploy: {labels: {shoal.http.host: wiki.test, shoal.http.allow: 10.0.0.0/8}}');
+    await button().click();
+    await page.getByRole('row', { name: /^1 .*created/ }).waitFor();
+    await deploy('ports: ["8099:80"]');
+    await dialog().getByRole('alert').getByText('ends the protected route of wiki_web').waitFor();
+    assert.equal(await button().isDisabled(), true);
+    await dialog().getByLabel('Accept this loss').check();
+    await button().click();
+    await page.getByRole('row', { name: /^2 .*updated web/ }).waitFor();
+  });
+
   it('show their history, but no way to change them, to users who may only look; also on a phone', async () => {
     const viewer = await openAs('wall', 'view', '#/stacks/blog');
     await viewer.setViewportSize({ width: 390, height: 800 });

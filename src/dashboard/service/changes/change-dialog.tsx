@@ -2,6 +2,8 @@ import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { announce } from '../../components/announcer.js';
 import { Dialog } from '../../components/dialog.js';
+import { LossConsent } from '../../components/loss-consent.js';
+import { type Loss, lossesOf } from '../../data/losses.js';
 import { mayAct, session, type UserSession } from '../../data/session.js';
 import type { PreviewObject } from '../api-objects.js';
 import { PreviewDetails } from './preview-details.js';
@@ -51,6 +53,9 @@ export function ChangeDialog<T extends Versioned>(props: {
   const isAllowed = mayAct(change.role);
   const [object, setObject] = useState<T>();
   const [preview, setPreview] = useState<PreviewObject>();
+  const [losses, setLosses] = useState<readonly Loss[]>([]);
+  const [acceptsLosses, setAcceptsLosses] = useState(false);
+  const mayApply = preview !== undefined && (losses.length === 0 || acceptsLosses);
   const [problem, setProblem] = useState('');
   const [isSending, setSending] = useState(false);
   const reload = () => {
@@ -71,7 +76,12 @@ export function ChangeDialog<T extends Versioned>(props: {
     const timer = setTimeout(
       () =>
         requestPreview(object, request).then(
-          (found) => show(() => setPreview(found)),
+          (found) =>
+            show(() => {
+              setPreview(found.preview);
+              setLosses(found.losses);
+              setAcceptsLosses(false);
+            }),
           // Only the cluster may have written to it since it was read: what is shown is still to come.
           (error: Error) => show(() => (isOutdated(error) ? void reload() : setProblem(error.message))),
         ),
@@ -82,17 +92,18 @@ export function ChangeDialog<T extends Versioned>(props: {
   useEffect(() => setProblem(''), [requestKey]);
   const apply = async (event: Event) => {
     event.preventDefault();
-    if (!object || !request || !preview || isSending) return;
+    if (!object || !request || !mayApply || isSending) return;
     setSending(true);
     try {
-      await applyChange(object, request, change.load, change.isSame);
+      await applyChange(object, request, change.load, change.isSame, losses);
       announce(props.done);
       onClose();
     } catch (error) {
       const isChanged = error instanceof ChangedMeanwhileError;
-      setProblem(isChanged ? changedMeanwhile : (error as Error).message);
+      const losesMore = lossesOf(error).length > 0;
+      setProblem(isChanged ? changedMeanwhile : losesMore ? moreLosses : (error as Error).message);
       setSending(false);
-      if (isChanged) await reload();
+      if (isChanged || losesMore) await reload();
     }
   };
   const warning = (object && props.warning?.(object)) ?? '';
@@ -113,6 +124,7 @@ export function ChangeDialog<T extends Versioned>(props: {
             problem === '' && request !== undefined && <p class="muted">Preparing the preview …</p>
           )}
         </div>
+        {preview && <LossConsent losses={losses} isGiven={acceptsLosses} onChange={setAcceptsLosses} />}
         {warning !== '' && (
           <p role="alert" class="change-warning">
             {warning}
@@ -122,7 +134,7 @@ export function ChangeDialog<T extends Versioned>(props: {
           <button type="button" onClick={onClose}>
             Cancel
           </button>
-          <button type="submit" class={props.isDangerous ? 'danger' : ''} disabled={!preview || isSending}>
+          <button type="submit" class={props.isDangerous ? 'danger' : ''} disabled={!mayApply || isSending}>
             {typeof props.action === 'string' ? props.action : props.action(object)}
           </button>
         </div>
@@ -133,6 +145,8 @@ export function ChangeDialog<T extends Versioned>(props: {
 
 const changedMeanwhile =
   'Somebody else has changed it in the meantime, and nothing was overwritten. This is what your change would do now:';
+
+const moreLosses = 'Nothing was changed, because the change would now lose more than was shown:';
 
 /** For somebody who came by an address, without the button. */
 export function MissingRole({

@@ -1,4 +1,5 @@
 import { ApiError, request } from '../../data/api.js';
+import { accepting, type Loss, tryWithLosses } from '../../data/losses.js';
 import type { PreviewObject } from '../api-objects.js';
 
 /** A request that changes an object, for the version of it that the user saw. */
@@ -27,10 +28,11 @@ const attempts_max = 5;
 export async function requestPreview<T extends Versioned>(
   object: T,
   makeRequest: (object: T) => ChangeRequest,
-): Promise<PreviewObject> {
+): Promise<{ preview: PreviewObject; losses: readonly Loss[] }> {
   const change = makeRequest(object);
-  const answer: unknown = await (await send(object, change, { dryRun: 'true' })).json();
-  return change.previewOf?.(answer) ?? (answer as PreviewObject);
+  const { result, losses } = await tryWithLosses((headers) => send(object, change, { dryRun: 'true' }, headers));
+  const answer: unknown = await result.json();
+  return { preview: change.previewOf?.(answer) ?? (answer as PreviewObject), losses };
 }
 
 /**
@@ -42,11 +44,12 @@ export async function applyChange<T extends Versioned>(
   makeRequest: (object: T) => ChangeRequest,
   reload: () => Promise<T>,
   isSame: (before: T, after: T) => boolean,
+  accepted: readonly Loss[] = [],
 ): Promise<void> {
   let current = object;
   for (let attempt = 1; ; attempt++) {
     try {
-      await send(current, makeRequest(current), {});
+      await send(current, makeRequest(current), {}, accepting(accepted));
       return;
     } catch (error) {
       if (!isOutdated(error) || attempt === attempts_max) throw error;
@@ -60,8 +63,13 @@ export function isOutdated(error: unknown): boolean {
   return error instanceof ApiError && error.code === 'out-of-sequence';
 }
 
-function send(object: Versioned, change: ChangeRequest, more: Record<string, string>): Promise<Response> {
+function send(
+  object: Versioned,
+  change: ChangeRequest,
+  more: Record<string, string>,
+  headers: Record<string, string>,
+): Promise<Response> {
   const { method, path, query, body } = change;
   const parameters = new URLSearchParams({ version: String(object.Version?.Index ?? ''), ...query, ...more });
-  return request(method, `${path}?${parameters}`, { body });
+  return request(method, `${path}?${parameters}`, { body, headers });
 }

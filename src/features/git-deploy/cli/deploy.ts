@@ -130,6 +130,7 @@ async function readRequest(context: CommandContext, values: FlagValues): Promise
       `The stack stores your credentials for ${registries}. Whoever can push can pull images with them.\n`,
     );
   }
+  const accepted = values.get(acceptLossFlag);
   return {
     Credentials: credentials && (await read(credentials)),
     Variables: envFiles && (await Promise.all(envFiles.map(read))).join('\n'),
@@ -140,7 +141,8 @@ async function readRequest(context: CommandContext, values: FlagValues): Promise
       Builds: values.get(buildFlag),
       RunsJobs: values.get(runJobsFlag),
       AcceptsNewReading: values.get(newReadingFlag),
-      AcceptsDataLoss: values.get(acceptLossFlag),
+      AcceptsDataLoss: accepted === true || undefined,
+      AcceptedLosses: typeof accepted === 'string' ? accepted : undefined,
     },
   };
 }

@@ -8,7 +8,7 @@ import { deployRequestOf, type StackPlan } from '../../../compose/convert/plan.j
 import { bindMountsOf, pathChoicesOf } from '../../../compose/convert/project-paths.js';
 import { ComposeError } from '../../../compose/errors.js';
 import type { Project } from '../../../compose/project.js';
-import { dataLossHeader } from '../../../model/volume/data-loss.js';
+import { acceptedLossesHeader, dataLossHeader } from '../../../model/volume/data-loss.js';
 import { getStackRoutes } from '../../https/cli/sites.js';
 import { detachFlag } from '../../stacks/cli/apply/follow.js';
 import { deployFiles, pruneFlag, runJobsFlag } from '../../stacks/cli/deploy.js';
@@ -67,6 +67,7 @@ export async function deployCommit(
       await daemon.call('report', { Digest });
       const isAccepted = options?.AcceptsDataLoss && ['', Digest].includes(options.AcceptedDigest);
       context.client.setHeader!(dataLossHeader, isAccepted ? 'accept' : 'refuse');
+      if (options?.AcceptedLosses) context.client.setHeader!(acceptedLossesHeader, options.AcceptedLosses);
       const served = (await servedHostsOf(getStackRoutes(context, stack))) ?? [];
       await confirmDroppedHosts(context, stack, {
         served,

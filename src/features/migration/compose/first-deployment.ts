@@ -1,10 +1,11 @@
 import { type Api, type RequestContext, requireManager } from '../../../api/http/request-context.js';
-import { dataLossChoice } from '../../../api/objects/review-change.js';
+import { acceptedLossesOf, dataLossChoice } from '../../../api/objects/review-change.js';
 import { withTimeLimit } from '../../../model/async/time-limit.js';
 import { ShoalError } from '../../../model/errors.js';
 import { reason } from '../../../model/reasons/reasons.js';
 import { stackOf } from '../../../model/service/stack-label.js';
 import { acceptLossFlagName } from '../../../model/volume/data-loss.js';
+import { lossID } from '../../../model/volume/loss-id.js';
 import type { View } from '../../../store/view.js';
 import { readInventories } from '../node-engines.js';
 import { type ComposeProject, describeProject, isRunning, projectsOn, withReplicas } from './find-project.js';
@@ -38,7 +39,7 @@ export async function checkFirstDeployment(
   ];
 }
 
-function checkProject({ caller }: RequestContext, after: View, project: ComposeProject): void {
+function checkProject(context: RequestContext, after: View, project: ComposeProject): void {
   const lines = project.containers.filter(isRunning).flatMap((container) => {
     const service = after.byName('Service', container.serviceName);
     return ownDataOf(after, project, container)
@@ -49,10 +50,15 @@ function checkProject({ caller }: RequestContext, after: View, project: ComposeP
       );
   });
   if (lines.length === 0) return;
-  const text = `stack ${project.name} was not deployed, because the Compose project ${describeProject(project)} is running:\n${lines.slice(0, 10).join('')}To deploy without that data, add --${acceptLossFlagName}`;
-  if (caller.role !== 'admin')
-    throw new ShoalError('failed-precondition', `${text}\nTo keep it, ask an admin to deploy once with --takeover`);
+  const message = lines.map((line) => line.trim()).join('; ');
+  const id = lossID(message);
+  if (acceptedLossesOf(context).includes(id)) return;
+  const text = `stack ${project.name} was not deployed, because the Compose project ${describeProject(project)} is running:\n${lines.slice(0, 10).join('')}To deploy without that data, add --${acceptLossFlagName}=${id}`;
+  const isAdmin = context.caller.role === 'admin';
+  const remedy = `${isAdmin ? '' : 'ask an admin to '}deploy once with --takeover`;
+  const loss = reason('data-at-risk', { id, message, remedy });
+  if (!isAdmin) throw new ShoalError('failed-precondition', `${text}\nTo keep it, ${remedy}`, { reason: loss });
   throw new ShoalError('failed-precondition', text, {
-    reason: reason('unmanaged-predecessor', { project: project.name, service: '' }),
+    reason: [reason('unmanaged-predecessor', { project: project.name, service: '' }), loss],
   });
 }

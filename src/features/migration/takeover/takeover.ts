@@ -175,7 +175,7 @@ async function takeOver({ context, values, options, source, signal, clusters, fo
   const lost = dataLeftBehind(survey, unmoved);
   const cutOff =
     unmoved.length > 0 ? [...(survey.Errors ?? []), ...standaloneProblems(clusters, survey, unmoved, 'docker')] : [];
-  const stopsForData = lost.length > 0 && !values.get(acceptLossFlag);
+  const stopsForData = lost.length > 0 && values.get(acceptLossFlag) !== true;
   const discarding = `to start without that data: shoal swarm takeover --accept-data-loss${sameOptions(values)} ${options.names.join(' ')}`;
   refuseFor([
     ...takeoverProblems(clusters, pairs, sameSource(values)),

@@ -1,5 +1,5 @@
 import { stackOf } from '../../../model/service/stack-label.js';
-import type { ProjectMount, ProjectRequest, ServiceSpec } from '../../../model/types.js';
+import type { ProjectMount, ProjectRequest, ServiceSpec, StackProject } from '../../../model/types.js';
 import { cleanPath } from '../../../model/volume/directories.js';
 import { isProjectPathWithin, ownPlaceOf, projectLabels, projectPathOf } from '../../../model/volume/project-mounts.js';
 import type { View } from '../../../store/view.js';
@@ -26,6 +26,17 @@ export function bindMountsIn(spec: ServiceSpec): ProjectMount[] {
 /** Whether the relative path leads to the source from some checkout. */
 export const mayLeadTo = (path: string, source: string) =>
   source.endsWith(path.replace(/^\.\.?(?:\/\.\.)*(?=\/|$)/, ''));
+
+/** The mount of the stack whose relative path the source may stand for. Any source fits `.`, so there the target decides. */
+export function similarMount(
+  { Mounts, Sources }: StackProject,
+  { Source, Target }: ProjectMount,
+): ProjectMount | undefined {
+  if (Object.values(Sources).includes(Source)) return undefined;
+  return Mounts.filter((one) =>
+    one.Path.endsWith('.') ? one.Target === Target : one.Path && mayLeadTo(one.Path, Source),
+  ).sort((a, b) => b.Path.length - a.Path.length)[0];
+}
 
 /** Where the stack has its relative paths on nodes. Read-only uploads have no lasting place. */
 export function knownSources(

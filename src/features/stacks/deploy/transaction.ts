@@ -109,7 +109,7 @@ export async function transact(
 
 /** One step may take over the data that another drops, so they are reviewed together. */
 function reviewed(api: Api, context: RequestContext, view: View, decided: Rehearsed): Rehearsed {
-  const { operations, findings } = reviewChange(api, context, view, decided.operations);
+  const { operations, findings } = reviewChange(api, context, view, decided.operations, { isDeployment: true });
   const steps = decided.steps.map((step) => {
     const own = findings.filter(({ services }) => step.Kind === 'service' && services.includes(step.Name));
     return { ...step, Warnings: [...step.Warnings, ...own.map(({ message }) => message)] };

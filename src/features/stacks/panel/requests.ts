@@ -1,6 +1,8 @@
 import { request, requestJSON } from '../../../dashboard/data/api.js';
+import { accepting, type Loss, tryWithLosses } from '../../../dashboard/data/losses.js';
 import type { ApiType } from '../../../model/encoding/api-type.js';
 import type { DeployResult } from '../../../model/types.js';
+import { dataLossHeader } from '../../../model/volume/data-loss.js';
 
 export type ShownResult = ApiType<DeployResult>;
 
@@ -15,6 +17,8 @@ export async function loadComposeFile(stack: string): Promise<string> {
 /** A deployment or a rollback, with what its dry run has found. */
 export interface TriedChange {
   result: ShownResult;
+  /** `apply` accepts them. */
+  losses: readonly Loss[];
   /** Tries it again, on the cluster as it is now. */
   repeat(): Promise<TriedChange>;
   /** May be called again after an error: the change is made once. Refused with `conflict` if it is no longer what the dry run has found. */
@@ -25,11 +29,16 @@ export interface TriedChange {
 export async function tryChange(stack: string, part: 'compose' | 'rollback', body: object): Promise<TriedChange> {
   const path = stackPath(stack, part);
   const RequestID = crypto.getRandomValues(new Uint32Array(4)).join('-');
-  const result = await requestJSON<ShownResult>('POST', `${path}?dryRun=true`, { body });
+  const send = (query: string, fields: object, headers: Record<string, string>) =>
+    requestJSON<ShownResult>('POST', path + query, {
+      body: { ...body, ...fields },
+      headers: { [dataLossHeader]: 'refuse', ...headers },
+    });
+  const { result, losses } = await tryWithLosses((headers) => send('?dryRun=true', {}, headers));
   return {
     result,
+    losses,
     repeat: () => tryChange(stack, part, body),
-    apply: () =>
-      requestJSON<ShownResult>('POST', path, { body: { ...body, RequestID, Fingerprint: result.Fingerprint } }),
+    apply: () => send('', { RequestID, Fingerprint: result.Fingerprint }, accepting(losses)),
   };
 }

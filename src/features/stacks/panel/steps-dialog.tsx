@@ -1,8 +1,10 @@
 import { useState } from 'preact/hooks';
 import { announce } from '../../../dashboard/components/announcer.js';
 import { Dialog } from '../../../dashboard/components/dialog.js';
+import { LossConsent } from '../../../dashboard/components/loss-consent.js';
 import { Status, type Tone } from '../../../dashboard/components/status.js';
 import { ApiError } from '../../../dashboard/data/api.js';
+import { lossesOf } from '../../../dashboard/data/losses.js';
 import { PreviewDetails } from '../../../dashboard/service/changes/preview-details.js';
 import { imageLabel } from '../../../model/service/stack-label.js';
 import { deploymentLabels } from '../labels.js';
@@ -39,13 +41,16 @@ export function StepsDialog(props: {
   const [tried, setTried] = useState(props.tried);
   const [problem, setProblem] = useState('');
   const [isSending, setSending] = useState(false);
+  const [acceptsLosses, setAcceptsLosses] = useState(false);
   const { Steps: steps = [], Warnings: warnings = [] } = tried.result;
   const applyOrTryAgain = async () => {
     try {
       await tried.apply();
     } catch (error) {
-      if (!(error instanceof ApiError && error.code === 'conflict')) throw error;
+      const isOutdated = (error instanceof ApiError && error.code === 'conflict') || lossesOf(error).length > 0;
+      if (!isOutdated) throw error;
       setTried(await tried.repeat());
+      setAcceptsLosses(false);
       return setProblem(changedMeanwhile);
     }
     announce(`${props.title}: begun`);
@@ -61,12 +66,13 @@ export function StepsDialog(props: {
   const unchanged = steps.filter(isQuiet).map(({ Name }) => Name);
   const skippedJobs = steps.filter(({ IsSkippedJob }) => IsSkippedJob).map(({ Name }) => Name);
   const changesAnything = steps.some(isChange);
+  const mayApply = changesAnything && (tried.losses.length === 0 || acceptsLosses);
   const buttons = (
     <>
       <button type="button" onClick={props.onClose}>
         Cancel
       </button>
-      <button type="button" class="primary" disabled={isSending || !changesAnything} onClick={apply}>
+      <button type="button" class="primary" disabled={isSending || !mayApply} onClick={apply}>
         {props.action}
       </button>
     </>
@@ -84,6 +90,7 @@ export function StepsDialog(props: {
             {warning}
           </p>
         ))}
+        <LossConsent losses={tried.losses} isGiven={acceptsLosses} onChange={setAcceptsLosses} />
         {!changesAnything && <p>Nothing would change.</p>}
         {skippedJobs.length > 0 && (
           <p class="muted">

@@ -37,7 +37,7 @@ describe('a service with a local volume, through the API', () => {
     assert.equal((await update()).status, 400);
   });
 
-  it('warns of the anonymous volumes that an update or a drain loses, in the dry run too', async () => {
+  it('names the anonymous volumes that an accepted update or drain loses, in the dry run too', async () => {
     const spec = smallSpec('db');
     const { body } = await api.call('POST', '/services/create', spec);
     const Task = { ID: 'task', ServiceID: body.ID, NodeID: 'node', Slot: 1, Spec: spec.TaskTemplate };
@@ -51,7 +51,9 @@ describe('a service with a local volume, through the API', () => {
     });
     const warningsOf = async (path: string, changed: object, query = '') => {
       const version = (await api.call('GET', path)).body.Version.Index;
-      const answer = await api.call('POST', `${path}/update?version=${version}${query}`, changed);
+      const answer = await api.call('POST', `${path}/update?version=${version}${query}`, changed, {
+        'Shoal-Data-Loss': 'accept',
+      });
       return (answer.body.Warnings ?? []).filter((one: string) => one.includes('start without the data in /data,'));
     };
     const forced = (ForceUpdate: number) => ({ ...spec, TaskTemplate: { ...spec.TaskTemplate, ForceUpdate } });

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import { appendFileSync, renameSync, truncateSync } from 'node:fs';
+import Docker from 'dockerode';
 import { relabelledMounts } from '../../../../src/model/service/container-options/selinux-mounts.js';
-import { splitWords } from '../../../../src/model/shell-words.js';
-import { cli } from '../../../helpers/cli.js';
 import { composeWith, ProjectCluster } from '../../../helpers/deployments/project-cluster.js';
 import { type ProjectDirectory, useProjects } from '../../../helpers/project-directory.js';
 
@@ -278,7 +277,6 @@ describe('the relative paths of a project', function () {
         `service create -d --no-resolve-image --replicas 0 --name ${stack}_${key} --label com.docker.stack.namespace=${stack} --mount type=bind,${mount} web`,
       );
     const mountOf = (key: string) => spec(key).TaskTemplate!.ContainerSpec!.Mounts[0]!;
-    const status = async () => (await cli(cluster, ['status'])).out;
     beforeEach(() => deploy(newProject({ ...composeWith({ db: ['./data:/data', './a.conf:/a:ro'] }), 'a.conf': 'a' })));
 
     it('are the same data if the service had them before it was removed', async () => {
@@ -295,16 +293,18 @@ describe('the relative paths of a project', function () {
       assert.equal(mountOf('db').Source, `${own}/project/data`);
     });
 
-    it('are not guessed for a new service, which is in the status until the suggested command has run', async () => {
-      assert.match(
-        await create('new', 'source=/ci/data,target=/data,readonly'),
-        /mounts \/ci\/data, which is not the stack's \.\/data/,
-      );
-      assert.equal(mountOf('new').Source, '/ci/data');
-      const [command] = new RegExp(`service update --mount-add .* ${stack}_new`).exec(await status())!;
-      await cluster.run(`${splitWords(command).join(' ')} -d`);
-      assert.deepEqual([mountOf('new').Source, mountOf('new').ReadOnly], [`${own}/project/data`, true]);
-      assert.ok(!(await status()).includes(`${stack}_new`));
+    it('are not guessed for a new service, which is refused', async () => {
+      const Mounts = [{ Type: 'bind' as const, Source: '/ci/data', Target: '/data' }];
+      const spec = {
+        Name: `${stack}_new`,
+        Labels: { 'com.docker.stack.namespace': stack },
+        TaskTemplate: { ContainerSpec: { Image: 'app:1', Mounts } },
+      };
+      const docker = new Docker({ socketPath: cluster.host.slice('unix://'.length) });
+      const refusal = String(await docker.createService(spec).catch(String));
+      assert.match(refusal, /refused.*\n.*mounts \/ci\/data, which is not the stack's \.\/data/);
+      await create('new', `source=${/or mount (\S+)/.exec(refusal)![1]},target=/data`);
+      assert.equal(mountOf('new').Source, `${own}/project/data`);
     });
 
     it('do not become an empty directory in place of an upload', async () => {

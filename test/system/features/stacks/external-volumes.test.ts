@@ -58,7 +58,9 @@ describe('a volume of a stack that no node has', () => {
         const { Spec, Version } = (await cluster.api.call('GET', '/services/shop_web')).body;
         if (Source === 'rebuilt') Spec.TaskTemplate = { ContainerSpec: { Image: 'web' } };
         Spec.TaskTemplate.ContainerSpec.Mounts = [{ Type: 'volume', Source, Target: '/cache', VolumeOptions }];
-        await cluster.api.call('POST', `/services/shop_web/update?version=${Version.Index}`, Spec);
+        await cluster.api.call('POST', `/services/shop_web/update?version=${Version.Index}`, Spec, {
+          'Shoal-Data-Loss': 'accept',
+        });
         cluster.pass(30);
         assert.deepEqual(mounted(), [Source]);
       }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
+import { dataGuardStatus } from '../../../../src/features/data-guard/late-writes.js';
 import { sourceOfMount } from '../../../../src/features/data-guard/mount-losses.js';
-import { dataGuardStatus } from '../../../../src/features/data-guard/status.js';
 import { lossOfImageUpdate } from '../../../../src/features/data-guard/unattended-losses.js';
 import { tendCopy } from '../../../../src/features/volume-data/changes/old-copies.js';
 import { MountController } from '../../../../src/features/volume-data/mounts/controller.js';
@@ -57,7 +57,7 @@ describe('the check of data before a change', () => {
 
   const service = () => view.byName('Service', 'shop_db')!;
   const copies = () => [...view.list('VolumeCopy')].filter(({ IsDiscarded }) => !IsDiscarded);
-  const problems = (days = 0) => dataGuardStatus.problems!(view, Date.now() + days * 86_400_000);
+  const problems = () => dataGuardStatus.problems!(view, Date.now());
   const renamed = mounting('shop_db', 'shop', { Source: 'shop_new' });
 
   /** What the next task would get. */
@@ -234,13 +234,6 @@ describe('the check of data before a change', () => {
 
   describe('a volume that moves to another path', () => {
     const typo = 'service update --mount-rm /data --mount-add src=shop_data,dst=/date shop_db';
-    const correction = 'service update --mount-rm /date --mount-add src=shop_data,dst=/data shop_db';
-    const deployAt = (Target: string, more = {}) =>
-      api.deploy(mounting('shop_db', 'shop', { Source: 'shop_data', Target, ...more }));
-    const targets = () =>
-      mountsIn(service().Spec)
-        .map(({ Target }) => Target)
-        .sort();
     const notice = /shop_data in \/date, and no longer in \/data/;
 
     it('stops the command until it is accepted, in both directions', async () => {
@@ -250,63 +243,6 @@ describe('the check of data before a change', () => {
       assert.match(await run('service rollback shop_db', 1), /shop_data in \/data, and no longer in \/date/);
       await run('service rollback --accept-data-loss shop_db');
       assert.match(await run(typo, 1), notice);
-    });
-
-    it("is a problem after a change by Docker's client, and the correction needs no flag", async () => {
-      await deployAt('/date');
-      await run('service update --env-add A=1 shop_db');
-      assert.match(JSON.stringify(problems()), notice);
-      await run(correction);
-      assert.deepEqual(problems(), []);
-    });
-
-    for (const [name, repair] of Object.entries({ correction, rollback: 'service rollback shop_db' }))
-      it(`is refused or reported again after its ${name}`, async () => {
-        await deployAt('/date');
-        await run(repair);
-        assert.deepEqual(problems(), []);
-        assert.match(await run(typo, 1), notice);
-        await deployAt('/date');
-        assert.match(JSON.stringify(problems()), notice);
-      });
-
-    for (const typos of [['/date'], ['/date/'], ['/date', '/dat', '/da']])
-      it(`is moved back from ${typos.join(', ')} by the command that the status suggests`, async () => {
-        for (const target of typos) await deployAt(target);
-        assert.match(problems()[0]!.Remedy, /New files in \/data are deleted .* Only if the program uses \/data,/);
-        await run(problems()[0]!.Command);
-        assert.deepEqual([problems(), targets()], [[], ['/data']]);
-        assert.match(await run(typo, 1), notice);
-      });
-
-    it('keeps its subpath in the suggested command', async () => {
-      await run('service update --accept-data-loss --mount-add src=shop_data,dst=/data,volume-subpath=db shop_db');
-      await deployAt('/date', { VolumeOptions: { Subpath: 'db' } });
-      await run(problems()[0]!.Command);
-      assert.deepEqual([targets(), mountsIn(service().Spec)[0]!.VolumeOptions?.Subpath], [['/data'], 'db']);
-    });
-
-    it('keeps a second mount that it had before the change', async () => {
-      await run('service update --mount-add src=shop_data,dst=/export shop_db');
-      await deployAt('/export');
-      await run(problems()[0]!.Command);
-      assert.deepEqual([problems(), targets()], [[], ['/data', '/export']]);
-    });
-
-    it('is moved back beside a second mount', async () => {
-      await run('service update --mount-add src=shop_data,dst=/export shop_db');
-      const Mounts = ['/export', '/date'].map((Target) => ({ Type: 'volume', Source: 'shop_data', Target }));
-      const ContainerSpec = { ...renamed.TaskTemplate.ContainerSpec, Mounts };
-      const spec = { ...renamed, TaskTemplate: { ContainerSpec } };
-      await api.deploy(spec);
-      await run(problems()[0]!.Command);
-      assert.deepEqual([problems(), targets()], [[], ['/data', '/export']]);
-    });
-
-    it('stops a rollback of the correction', async () => {
-      await deployAt('/date');
-      await run(correction);
-      assert.match(await run('service rollback shop_db', 1), notice);
     });
 
     it('is only named if another mount takes its place', async () => {
@@ -379,30 +315,92 @@ describe('the check of data before a change', () => {
     const headers = { 'Shoal-Data-Loss': 'refuse' };
     assert.equal((await api.call('POST', '/shoal/stacks/shop/deploy?dryRun=true', request, headers)).status, 200);
 
-    assert.match((await api.deploy(heir)).text, /two writers can corrupt it/);
-    assert.deepEqual(problems(), []);
+    // Docker's client sends one service at a time, so the old one may still be in its file.
+    const ContainerSpec = { ...heir.TaskTemplate.ContainerSpec, Env: ['ROLE=worker'] };
+    const sibling = { ...heir, TaskTemplate: { ContainerSpec } };
+    assert.equal((await deploy(false, sibling)).status, 400);
+    assert.match((await api.deploy(heir)).body.message, /two writers can corrupt it/);
+    assert.equal((await api.deploy(sibling)).status, 201);
   });
 
-  it("warns Docker's clients, with a problem that is repaired, dismissed or expires", async () => {
-    assert.match(
-      (await api.deploy(renamed, await api.tokenOf('ci', 'operate', 'shop'))).text,
-      /it stays in shop_data on node2/,
-    );
-    assert.deepEqual([problems(6).length, problems(8).length], [1, 0]);
-    replaceTask('task1shop_db', 'next');
-    api.addVolume('node2', 'shop_new');
-    await run(problems()[0]!.Command);
-    assert.deepEqual([problems(), mountsIn(service().Spec).map(sourceOfMount)], [[], ['shop_data']]);
-    await api.deploy(renamed);
-    const { PreviousSpec } = service();
-    await run(problems()[0]!.Alternatives![0]!.Command);
-    assert.deepEqual([problems(), service().PreviousSpec], [[], PreviousSpec]);
+  it("stops Docker's client from renaming a service with an anonymous volume in two requests", async () => {
+    report('data');
+    assert.equal((await api.call('DELETE', '/services/shop_db')).status, 200);
+    lead();
+    const named = (name: string) => mounting(name, 'shop', { Source: 'shop_data' });
+    assert.match((await api.deploy(named('shop_heir'))).body.message, /before you rename it to shop_heir/);
+    assert.equal((await api.deploy(named('shop_db'))).status, 201);
   });
 
-  it('suggests a command that also replaces a mount whose target ends with a slash', async () => {
-    await api.deploy(mounting('shop_db', 'shop', { Source: 'shop_new', Target: '/data/' }));
-    await run(problems()[0]!.Command);
-    assert.deepEqual([problems(), mountsIn(service().Spec).map(sourceOfMount)], [[], ['shop_data']]);
+  describe('a refused loss', () => {
+    const label = 'shoal.accept-data-loss';
+    const sources = () => mountsIn(service().Spec).map(sourceOfMount);
+    const withVolume = (Source: string, ids?: string) => {
+      const spec = mounting('shop_db', 'shop', { Source });
+      return { ...spec, Labels: { ...spec.Labels, ...(ids && { [label]: ids }) } };
+    };
+    async function refusedIDs(answer: ReturnType<typeof api.call>): Promise<string> {
+      const { status, body } = await answer;
+      assert.equal(status, 400);
+      return /shoal\.accept-data-loss=(\S+)$/.exec(body.message)![1]!;
+    }
+
+    it("is accepted by the label that the error names, also with a stack's token", async () => {
+      const token = await api.tokenOf('ci', 'operate', 'shop');
+      const id = await refusedIDs(api.deploy(renamed, token));
+      assert.deepEqual(sources(), ['shop_data']);
+      assert.match((await api.deploy(withVolume('shop_new', id), token)).body.Warnings.join(), /stays in shop_data/);
+      assert.deepEqual(sources(), ['shop_new']);
+    });
+
+    it('is not accepted by the label of an earlier loss, even in the same words', async () => {
+      const id = await refusedIDs(api.deploy(renamed));
+      assert.notEqual(await refusedIDs(api.deploy(withVolume('shop_other', id))), id);
+      assert.equal((await api.deploy(withVolume('shop_new', id))).status, 200);
+      assert.equal((await api.deploy(withVolume('shop_data', id))).status, 200);
+      assert.notEqual(await refusedIDs(api.deploy(withVolume('shop_new', id))), id);
+    });
+
+    it("is accepted by a container's label, since Dokploy sends no others", async () => {
+      const deploy = (Source: string, ForceUpdate: number, Labels = {}) => {
+        const ContainerSpec = { Image: 'lab/bb', Mounts: [{ Type: 'volume', Source, Target: '/data' }], Labels };
+        const spec = { Name: 'shop_db', TaskTemplate: { ContainerSpec, ForceUpdate }, EndpointSpec: { Mode: 'dnsrr' } };
+        return api.deploy(spec);
+      };
+      assert.equal((await deploy('shop_data', 1)).status, 200);
+      const id = await refusedIDs(deploy('shop_new', 2));
+      const { status, text } = await deploy('shop_new', 2, { [label]: id });
+      assert.equal(status, 200);
+      assert.doesNotMatch(text, /no effect/);
+    });
+
+    it("is accepted by a node's label before its removal", async () => {
+      report('data');
+      const remove = () => api.call('DELETE', '/nodes/n2?force=1');
+      await run(`node update --label-add ${label}=${await refusedIDs(remove())} node2`);
+      assert.equal((await remove()).status, 200);
+    });
+
+    it('is accepted alone by its ID, and the suggested flag then accepts all that were named', async () => {
+      report('data');
+      const change = 'service update --mount-rm /data --mount-add type=tmpfs,dst=/tables shop_db';
+      const [first, second] = (await run(change, 1)).match(/(?<=^ {2})[a-p]{8}(?=: )/gm)!;
+      const refusal = await run(`${change} --accept-data-loss=${first}`, 1);
+      assert.deepEqual(refusal.match(/(?<=^ {2})[a-p]{8}(?=: )/gm), [second]);
+      await run(`${change} ${/--accept-data-loss=\S+/.exec(refusal)![0]}`);
+    });
+
+    it("of Docker's rollback, which has no labels, is accepted with Shoal's command", async () => {
+      await run('service update --mount-rm /data --mount-add src=shop_data,dst=/date --accept-data-loss shop_db');
+      const { body } = await api.deploy(renamed, {}, 'rollback=previous');
+      await run(`service rollback ${/use the shoal command, and add (\S+)$/.exec(body.message)![1]} shop_db`);
+    });
+
+    it('is given to the dashboard as a reason, and accepted by its header', async () => {
+      const [{ Code, Facts }] = (await api.deploy(renamed)).body.Reasons;
+      assert.deepEqual([Code, Object.keys(Facts)], ['data-at-risk', ['id', 'message', 'remedy']]);
+      assert.equal((await api.deploy(renamed, { 'Shoal-Accepted-Losses': Facts.id })).status, 200);
+    });
   });
 
   it("backs up the volume of a renamed stack, and stops before the cluster's backups end", async () => {

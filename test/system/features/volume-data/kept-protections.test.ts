@@ -102,6 +102,16 @@ describe('a protection of a service', () => {
     await cluster.change(`${renamed(allow)} -d`);
   });
 
+  it('stops a new service that serves the protected address of a removed one', async () => {
+    await cluster.change(`${site(`shoal.http.routes.a.path: /admin, shoal.http.routes.a.allow: ${subnet}`)} -d`);
+    await cluster.change('service rm shop_web');
+    const refusal = await cluster.exits(1, site('', { name: 'app' }));
+    assert.match(refusal, /serves a\.test\/admin to everyone, which the removed service shop_web has protected/);
+    await cluster.change(`${site('', { name: 'app' })} -d ${/--accept-data-loss=\S+/.exec(refusal)![0]}`);
+    await cluster.change('service rm shop_app');
+    await cluster.change(`${site()} -d`);
+  });
+
   it("keeps a port's address, also at another published port, until the port goes or gets another one", async () => {
     await cluster.change('service update -d --publish-add 127.0.0.1:5432:5432 shop_web');
     for (const port of [5432, 5433]) {

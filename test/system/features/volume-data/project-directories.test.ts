@@ -201,19 +201,19 @@ describe('the bind mounts of a project', () => {
     assert.equal(Runs[0].Subject, `${project}/data`);
   });
 
-  it('are in the status if a removed service comes back with a mistyped path', async () => {
+  it('are asked for if a removed service comes back with a mistyped path', async () => {
     await runApp([bind('data')], relative('data'));
     const { Source, Target } = bind('data');
     const Mounts = [{ Service: 'shop_app', Path: './data', Source, Target }];
     api.commit({ Action: 'create', StackProject: { ID: 'shop', Mounts, Sources: { './data': Source } } });
     await api.shoal('service rm shop_app');
     lead();
-    await api.shoal(
-      `service create -d --no-resolve-image --name shop_app -l com.docker.stack.namespace=shop --mount type=bind,src=${project}/dta,dst=/data lab/bb`,
-    );
-    const [command] = /service update --mount-add .*/.exec((await api.shoal('status')).out)!;
-    assert.equal((await api.shoal(`${splitWords(command).join(' ')} -d`)).code, 0);
-    assert.doesNotMatch((await api.shoal('status')).out, /left data/);
+    const create = (name: string) =>
+      api.shoal(
+        `service create -d --no-resolve-image --name shop_app -l com.docker.stack.namespace=shop --mount type=bind,src=${project}/${name},dst=/data lab/bb`,
+      );
+    assert.match((await create('dta')).err, /was refused.*To keep it, mount \.\/data at \/data/s);
+    assert.equal((await create('data')).code, 0);
   });
 
   it('are restored and backed up after their service is removed', async () => {

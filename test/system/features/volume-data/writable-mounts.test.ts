@@ -58,7 +58,7 @@ describe('writable mounts without a plain named volume', () => {
   }
 
   async function runApp(mounts: object[], labels: object = {}) {
-    const response = await deployApp(mounts, { ...backupLabelsOf(), ...labels });
+    const response = await deployApp(mounts, { ...backupLabelsOf(), ...labels }, { 'Shoal-Data-Loss': 'accept' });
     api.addTask('shop_app', 'node2');
     lead();
     return response;

@@ -23,7 +23,8 @@ describe('the table of rules for access tokens', () => {
     const rows = labelTable.filter(
       ({ on, isOwn }) => on === 'service' || (!isOwn && ['network', 'container', 'volume'].includes(on)),
     );
-    assert.deepEqual(Object.keys(labelRules).sort(), [...rows.map(({ name }) => name), 'shoal.project.files'].sort());
+    const names = new Set(rows.map(({ name }) => name));
+    assert.deepEqual(Object.keys(labelRules).sort(), [...names, 'shoal.project.files'].sort());
     for (const { name, role } of rows)
       assert.equal([labelRules[name]].flat().includes('role'), role !== undefined, name);
   });
