@@ -1,6 +1,7 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: variables of compose files look like those of templates
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import Docker from 'dockerode';
 import { run } from '../../src/lab/run.js';
 import { eventually } from '../helpers/eventually.js';
 import { type GiteaRepository, useGitea } from '../helpers/git/gitea.js';
@@ -39,8 +40,10 @@ describe('deployments from a real Gitea, on a real engine', function () {
     await shop.push(shopFiles('shop'));
     const refused = await refusal(`stack deploy --git ${shop.https} --watch shop`);
     assert.match(refused, /the server needs credentials/);
-    const output = await must(`stack deploy --git ${shop.https} --watch --git-credentials ${gitea.at('token')} shop`);
-    assert.match(output, /may now build images.*Building image shop-web.*https:\/\/shop.test/s);
+    const output = await must(
+      `stack deploy --git ${shop.https} --watch --allow-builds --git-credentials ${gitea.at('token')} shop`,
+    );
+    assert.match(output, /Building image shop-web.*https:\/\/shop.test/s);
     assert.deepEqual([await pageOf(lab(), 'shop'), await pageOf(lab(), 'shop', 'banner')], ['1', 'Welcome']);
     await must('exec shop_db touch /data/orders');
     const database = await tasks('shop_db');
@@ -74,6 +77,19 @@ describe('deployments from a real Gitea, on a real engine', function () {
     );
     assert.deepEqual([await pageOf(lab(), 'shop'), await pageOf(lab(), 'shop', 'banner')], ['2', 'Sale']);
     assert.equal((await push(shopRelease('5'))).State, 'succeeded');
+  });
+
+  itInFull("cannot build on another stack's image", async () => {
+    const client = new Docker({ socketPath: host().apiSocket });
+    const container = await client.createContainer({ Image: 'shoal/web:1', Labels: { 'shoal.build': 'bank' } });
+    await container.commit({ repo: '127.0.0.1:1/bank', tag: '1' });
+    await container.remove();
+    const mixed = await push(shopRelease('9', 'COPY --from=127.0.0.1:1/bank:1 /www /taken'));
+    assert.match(mixed.Error, /could read the images of other stacks/);
+    await shop.push({ 'web/Dockerfile': 'FROM 127.0.0.1:1/bank:1' });
+    assert.match(await refusal('git redeploy shop'), /the build failed: .*127\.0\.0\.1:1/);
+    await shop.push(shopRelease('5'));
+    await must('git redeploy shop');
   });
 
   itInFull('decrypt env files and secrets of SOPS, which reach no build context and no log', async () => {

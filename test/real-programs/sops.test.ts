@@ -206,6 +206,12 @@ describe('a file that the real SOPS has encrypted', () => {
       const { Env, Args, Labels } = JSON.parse(out)[0].Spec.TaskTemplate.ContainerSpec;
       assert.deepEqual(Env, ['DERIVED=********', 'INLINE=********', 'SAME=1', 'WHOLE=********']);
       assert.deepEqual([new Set(Args), Labels.code, Labels.same], [new Set(['********']), '********', '1']);
+
+      cluster.failBuilds();
+      const build = '{dockerfile_inline: FROM scratch, args: [N, PLAIN=2]}';
+      cluster.tree.commit({ 'compose.yaml': `services: {web: {build: ${build}}}` });
+      const { out: log } = await cluster.tryShoal('git redeploy --allow-builds shop');
+      assert.match(log, /\{"N":"\*{8}","PLAIN":"2"\}/);
     } finally {
       await cluster.stop();
     }

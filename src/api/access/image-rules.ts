@@ -2,14 +2,15 @@ import { ClaimOwners } from '../../manager/access/claims.js';
 import type { NamedImage, RegistryResult } from '../../manager/images/choose-image.js';
 import { matchesStack } from '../../model/access/roles.js';
 import { ShoalError } from '../../model/errors.js';
-import { isVersionName, repositoryOf } from '../../model/service/image-name.js';
+import { isVersionName, normaliseImageName, repositoryOf } from '../../model/service/image-name.js';
 import { imageNameOf } from '../../model/service/image-pin.js';
 import { isUsualForLocalImage } from '../../model/service/registry-failure.js';
 import type { Service, ServiceSpec } from '../../model/types.js';
 import { restorableSpecs } from '../../store/restorable-specs.js';
 import { type View, wholeView } from '../../store/view.js';
+import { getJSON } from '../engine/engine-request.js';
 import { registryWait_ms } from '../engine/registry-lookups.js';
-import type { Api, RequestContext } from '../http/request-context.js';
+import { type Api, type RequestContext, requireManager } from '../http/request-context.js';
 import { askAboutImage, nameOfHolder, nodeImageNames } from '../services/image-lookup.js';
 import { existingStacks } from '../volumes/volume-stacks.js';
 import { limitedError } from './volume-rules.js';
@@ -69,6 +70,23 @@ export async function authorizeImage(
     caller,
     `the image ${image} was not built for them, and ${cause}. Check its name, send your credentials with --with-registry-auth, or ask an admin to deploy it`,
   );
+}
+
+/** Whether this node has an image of that name which no registry provides, and which a build for the stack may read. */
+export async function isLocalBaseImage(api: Api, stack: string, name: string): Promise<boolean> {
+  const [image, nodes, { keepAlive, watch }] = [normaliseImageName(name), nodeImageNames(api), api.engines.local];
+  const { body } = await watch.waitFor(getJSON(keepAlive, `/images/${encodeURI(image)}/json`));
+  const { RepoTags, Config } = Object(body) as { RepoTags?: string[]; Config?: { OnBuild?: string[] } };
+  // The image's ONBUILD instructions could name others.
+  if (!nodes || !RepoTags?.map(normaliseImageName).includes(image) || Config?.OnBuild?.length) return false;
+  const question = await askAboutImage(api, nodes, { image, previous: null, auth: '' }, registryWait_ms.client);
+  if (question.found.length === 0 || question.silent.includes(api.backend.local().nodeID)) return false;
+  const access = new ImageAccess(wholeView(requireManager(api).view), stack, image, false);
+  const doubtful = question.found.filter((one) => !access.needsNoRegistry(one));
+  if (doubtful.some(({ origin }) => origin !== 'unknown')) return false;
+  if (doubtful.length === 0) return true;
+  const { result } = await question.lookUp(image);
+  return typeof result !== 'string' && doubtful.every((one) => access.allows(one, result));
 }
 
 /** Judges what the nodes have under one name. */

@@ -61,8 +61,10 @@ export interface DaemonCalls {
   log(text: string): Promise<void>;
   /** Rejects once the run is no longer wanted. */
   report(report: ProgramReport): Promise<void>;
-  /** Rejects with advice unless the stack may build images. */
-  requireBuilds(): Promise<void>;
+  /** Rejects with advice unless the stack may build images. `isLimited`: the run lacks the role admin. */
+  requireBuilds(): Promise<{ isLimited: boolean }>;
+  /** Whether the leader has an image of this name that comes from no registry, and that the stack may build on. */
+  isLocalBase(image: string): Promise<boolean>;
   finish(result: ProgramResult): Promise<void>;
 }
 

@@ -1,3 +1,4 @@
+import { isLocalBaseImage } from '../../api/access/image-rules.js';
 import type { ManagerBackend } from '../../api/backend.js';
 import { readJSON } from '../../api/http/request-body.js';
 import { type Api, type Handler, type RequestContext, requireManager } from '../../api/http/request-context.js';
@@ -40,7 +41,9 @@ function attachWatcher(manager: ManagerBackend | undefined, api: Api): void {
   watchers.delete(api);
   if (manager === undefined || startGit === undefined) return;
   const isLeader = () => manager.managers().get(api.backend.local().nodeID)?.leader === true;
-  watchers.set(api, new GitWatcher({ manager, startGit, clock: api.clock, log: api.log, serve: api.serve }, isLeader));
+  const { clock, log, serve } = api;
+  const isLocalBase = (stack: string, image: string) => isLocalBaseImage(api, stack, image);
+  watchers.set(api, new GitWatcher({ manager, startGit, isLocalBase, clock, log, serve }, isLeader));
 }
 
 async function listSources(api: Api, context: RequestContext): Promise<void> {

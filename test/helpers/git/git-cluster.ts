@@ -112,6 +112,22 @@ export class GitCluster extends StackCluster {
     return [...Problems, ...Notices].filter(({ Code }) => Code.startsWith('git-'));
   }
 
+  /** Gives the engine these images, and a builder that prints its arguments and fails. The result grows by the query of each build. */
+  failBuilds(images: readonly string[] = []): URLSearchParams[] {
+    const [builds, { handle }] = [[] as URLSearchParams[], this.engine];
+    this.engine.handle = (request, response) => {
+      const { pathname, searchParams } = new URL(request.url!, 'http://engine');
+      const image = images.find((name) => pathname.endsWith(`/images/${name}/json`));
+      if (image) return response.end(JSON.stringify({ RepoTags: [image] }));
+      if (pathname.endsWith('/images/json')) return response.end('[]');
+      if (!pathname.endsWith('/build')) return handle(request, response);
+      builds.push(searchParams);
+      const output = JSON.stringify({ stream: `${searchParams.get('buildargs')}\n`, error: 'as planned' });
+      return request.on('end', () => response.end(output));
+    };
+    return builds;
+  }
+
   containerOf(service: string) {
     return this.store.byName('Service', service)?.Spec?.TaskTemplate?.ContainerSpec;
   }

@@ -2,7 +2,7 @@ import type { Caller } from '../../../api/access/caller.js';
 import { requireRole } from '../../../api/access/permissions.js';
 import { createSecret } from '../../../api/access/token-secrets.js';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
-import { buildGrantWarning } from '../../../model/access/build-grant.js';
+import { gitBuildGrantWarning } from '../../../model/access/build-grant.js';
 import { hasRole } from '../../../model/access/roles.js';
 import { newID } from '../../../model/ids.js';
 import type { Random } from '../../../model/random.js';
@@ -74,7 +74,7 @@ export function planRights(
             'the stored variables now apply with the role admin, although operators could change them. Check them in the dashboard, or replace them with --env-file',
           ]
         : []),
-      ...(AllowsBuilds && !isAdmin ? [buildGrantWarning] : []),
+      ...(AllowsBuilds && !isAdmin ? [gitBuildGrantWarning] : []),
     ],
   };
 }

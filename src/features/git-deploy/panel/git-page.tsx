@@ -6,7 +6,7 @@ import { useCluster } from '../../../dashboard/data/live-connection.js';
 import { usePolled } from '../../../dashboard/data/polled.js';
 import { pageAddress } from '../../../dashboard/data/route.js';
 import { mayAct } from '../../../dashboard/data/session.js';
-import { buildGrantWarning } from '../../../model/access/build-grant.js';
+import { gitBuildGrantWarning } from '../../../model/access/build-grant.js';
 import type { ApiType } from '../../../model/encoding/api-type.js';
 import type { GitStatus } from '../../../model/types.js';
 import { VariablesField, verbatimInput } from '../../stacks/panel/editor.js';
@@ -107,7 +107,7 @@ function SourceForm({ taken }: { taken: readonly string[] }) {
             <input type="checkbox" name="builds" />
             Let commits build images
           </label>
-          <p class="muted">{buildGrantWarning}.</p>
+          <p class="muted">{gitBuildGrantWarning}.</p>
         </>
       )}
       <p role="alert" class="problem stack-message">

@@ -12,6 +12,8 @@ import type { GitBuild } from '../../../model/types.js';
 import { getStackServices } from '../../stacks/cli/apply/stack-objects.js';
 import { readBuildContext } from '../../stacks/cli/build/build-context.js';
 import { type BuiltImage, buildImages, defaultDockerfile } from '../../stacks/cli/build/build-images.js';
+import { limitBuild } from './build-limits.js';
+import type { DaemonConnection } from './daemon-connection.js';
 import type { RepositoryFiles } from './repository-files.js';
 
 export const digestOfValue = (value: unknown): string =>
@@ -61,7 +63,7 @@ interface BuildInputs {
   digests: ReadonlyMap<string, string>;
   /** Those of the last run. */
   known: Readonly<Record<string, GitBuild>>;
-  beforeBuilding(): Promise<void>;
+  daemon: DaemonConnection;
 }
 
 /**
@@ -69,7 +71,7 @@ interface BuildInputs {
  * `images`: also for the services that only name a build.
  */
 export async function buildChangedImages(context: CommandContext, inputs: BuildInputs) {
-  const { stack, project, digests, known } = inputs;
+  const { stack, project, digests, known, daemon } = inputs;
   const deployed = new Map((await getStackServices(context, stack)).map(({ Spec }) => [Spec?.Name, Spec]));
   const built = new Map<string, BuiltImage>();
   for (const [key, { Digest, Reference, OS, Architecture }] of Object.entries(known)) {
@@ -81,7 +83,11 @@ export async function buildChangedImages(context: CommandContext, inputs: BuildI
       });
   }
   const services = new Map([...project.services].filter(([key]) => digests.has(key) && !built.has(key)));
-  if (services.size > 0) await inputs.beforeBuilding();
+  if (services.size > 0 && (await daemon.call('requireBuilds')).isLimited)
+    for (const [key, service] of services) {
+      const build = await limitBuild({ stack, key, project }, (image) => daemon.call('isLocalBase', image));
+      services.set(key, { ...service, build });
+    }
   for (const [key, image] of await buildImages(context, stack, { ...project, services }, false)) built.set(key, image);
 
   const images = new Map<string, BuiltImage>();

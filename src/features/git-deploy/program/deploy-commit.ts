@@ -78,8 +78,7 @@ export async function deployCommit(
     },
     async build(project) {
       const known = options?.Builds ? {} : job.builds;
-      const beforeBuilding = () => daemon.call('requireBuilds');
-      const { images, builds } = await buildChangedImages(context, { stack, project, digests, known, beforeBuilding });
+      const { images, builds } = await buildChangedImages(context, { stack, project, digests, known, daemon });
       await daemon.call('report', { Builds: builds }); // also ends a run that another has replaced during its build
       return images;
     },

@@ -78,12 +78,24 @@ describe('a deployment from git', () => {
     }
   });
 
-  it('grants no builds by itself once an admin has denied them', async () => {
+  it('grants builds only when an admin asks for them', async () => {
     cluster.tree.commit({ ...web('build: .'), Dockerfile: 'FROM scratch' });
-    for (const line of [deploy(' --allow-builds=false'), deploy(), 'git redeploy shop'])
+    for (const line of [deploy(), 'git redeploy shop'])
       assert.match(await refusal(line), /the commit has a build, which an admin must allow/, line);
     await cluster.tryShoal('git redeploy --allow-builds shop');
     assert.match(await cluster.shoal('git inspect shop'), /operate, with builds/);
+  });
+
+  it('pulls the images of a build, unless they are local ones that the stack may use', async () => {
+    const builds = cluster.failBuilds(['local:1', 'bank-web:latest']);
+    for (const base of ['bank-web', 'local:1']) {
+      cluster.tree.commit({ ...web('build: .'), Dockerfile: `FROM ${base}` });
+      assert.match(await refusal(deploy(' --allow-builds')), /the build failed/);
+    }
+    assert.deepEqual(
+      builds.map((query) => query.get('pull')),
+      ['1', null],
+    );
   });
 
   itInFull('advises a .env file only for a project that has variables', async () => {
@@ -227,7 +239,7 @@ describe('a deployment from git', () => {
     assert.equal(image(), 'web:1');
   });
 
-  itInFull('builds only if an admin has deployed a build, or allows it', async () => {
+  itInFull('builds no later commit unless an admin allows it', async () => {
     cluster.tree.commit(web());
     await cluster.shoal(deploy(' --watch'));
     await cluster.push({ ...web('build: .'), Dockerfile: 'FROM scratch' });
