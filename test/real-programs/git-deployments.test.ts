@@ -40,10 +40,8 @@ describe('deployments from a real Gitea, on a real engine', function () {
     await shop.push(shopFiles('shop'));
     const refused = await refusal(`stack deploy --git ${shop.https} --watch shop`);
     assert.match(refused, /the server needs credentials/);
-    const output = await must(
-      `stack deploy --git ${shop.https} --watch --allow-builds --git-credentials ${gitea.at('token')} shop`,
-    );
-    assert.match(output, /Building image shop-web.*https:\/\/shop.test/s);
+    const output = await must(`stack deploy --git ${shop.https} --watch --git-credentials ${gitea.at('token')} shop`);
+    assert.match(output, /may now build images.*Building image shop-web.*https:\/\/shop.test/s);
     assert.deepEqual([await pageOf(lab(), 'shop'), await pageOf(lab(), 'shop', 'banner')], ['1', 'Welcome']);
     await must('exec shop_db touch /data/orders');
     const database = await tasks('shop_db');

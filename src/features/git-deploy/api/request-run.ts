@@ -45,7 +45,7 @@ export async function requestRun(
     const changed = withRequest(stored ?? (await newSource(api, stack)), request);
     const { TokenID, operations, warnings } = planRights(caller, view, changed, request, api.random);
     const Options = {
-      ...optionsOf(changed, request),
+      ...optionsOf(changed, request, caller.role === 'admin'),
       FormerSettings: formerSettingsOf(stored, changed, request),
     };
     const source = withNewRun(withCancelledRuns({ ...changed, TokenID }, 'a later request has replaced it'), {
@@ -112,15 +112,20 @@ function withRequest(source: GitSource, request: GitRequest): GitSource {
       Variables: request.Variables ?? secrets.Variables,
       RegistryLogins: request.RegistryLogins ?? (isMoved ? '' : secrets.RegistryLogins),
     },
+    DeniesBuilds: request.AllowsBuilds === undefined ? source.DeniesBuilds : !request.AllowsBuilds,
     KnownHosts: ResetsHostKey ? '' : source.KnownHosts,
   };
 }
 
-function optionsOf(source: GitSource, { Options, Location }: GitRequest): GitRunOptions {
+function optionsOf(source: GitSource, { Options, Location }: GitRequest, isAdmin: boolean): GitRunOptions {
   const [options, last] = [complete('GitRunOptions', Options ?? {}), lastAttemptOf(source)];
   // The owner has read what this commit would lose, and a later one may lose more.
   const isReviewed = options.AcceptsDataLoss && Location === undefined && last?.State === 'blocked';
-  return { ...options, AcceptedDigest: isReviewed ? last.Digest : '' };
+  return {
+    ...options,
+    AcceptedDigest: isReviewed ? last.Digest : '',
+    MayGrantBuilds: isAdmin && (Location !== undefined || source.DeploymentID === '') && !source.DeniesBuilds,
+  };
 }
 
 /** To go back to after a typo. Not if the request has changed what must never apply to the former location: the repository, variables or rights. */

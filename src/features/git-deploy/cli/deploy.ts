@@ -43,7 +43,10 @@ const roleFlag = {
   ),
   ...own,
 };
-const allowBuildsFlag = booleanFlag('allow-builds', 'Let commits of the git repository build images', own);
+const allowBuildsFlag = booleanFlag('allow-builds', 'Let commits of the git repository build images', {
+  ...own,
+  defaultText: 'true if the first commit has a build',
+});
 const resetHostKeyFlag = booleanFlag(
   'reset-host-key',
   'Forget the pinned SSH host keys, and pin those that the servers have now',

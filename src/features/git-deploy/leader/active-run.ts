@@ -1,3 +1,5 @@
+import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
+import { gitBuildGrantWarning } from '../../../model/access/build-grant.js';
 import { timestamp } from '../../../model/async/clock.js';
 import { complete } from '../../../model/encoding/codec.js';
 import type { GitRun, GitSettings, GitSource } from '../../../model/types.js';
@@ -5,10 +7,18 @@ import type { View } from '../../../store/view.js';
 import { deploymentsOf } from '../../stacks/history/entries.js';
 import { userDeploymentsOf } from '../../stacks/history/user-deployments.js';
 import type { DeployJob, ProgramReport, ProgramResult } from '../protocol.js';
-import { findUnpulledRun, lastDigestOf, openRunOf, tokenOfSource, withCancelledRuns, withChangedRun } from '../runs.js';
+import {
+  findUnpulledRun,
+  lastDigestOf,
+  openRunOf,
+  ownTokenName,
+  tokenOfSource,
+  withCancelledRuns,
+  withChangedRun,
+} from '../runs.js';
 import { formatGitLocation, redeployCommand } from '../wording.js';
 import { accessOf, describeFailure, errorTextOf, secretsOfSource } from './access.js';
-import { type GitContext, updateSource } from './leader-context.js';
+import { type GitContext, storeGitChanges, updateSource } from './leader-context.js';
 import { RunLogWriter } from './run-log-writer.js';
 import { describeProgramError, ProgramEnded, runProgram } from './run-program.js';
 
@@ -122,12 +132,24 @@ export class ActiveRun {
     if (stored === undefined) throw new Error('the run was cancelled');
   }
 
+  /** An admin who deploys a commit with builds has asked for them. No push can add that right later. */
   async #requireBuilds(): Promise<{ isLimited: boolean }> {
-    const { Role, AllowsBuilds } = tokenOfSource(await this.context.manager.read(), this.source)?.Spec ?? {};
-    if (AllowsBuilds || Role === 'admin') return { isLimited: Role !== 'admin' };
-    throw new Error(
-      `the commit has a build, which an admin must allow: ${redeployCommand(this.source.ID, '--allow-builds')}`,
+    const { context, source } = this;
+    const token = tokenOfSource(await context.manager.read(), source);
+    const isLimited = token?.Spec?.Role !== 'admin';
+    if (token?.Spec?.AllowsBuilds || !isLimited) return { isLimited };
+    const isOwn = token?.Spec?.Name === ownTokenName(source.ID);
+    if (!isOwn || !this.#run.Options?.MayGrantBuilds)
+      throw new Error(
+        `the commit has a build, which an admin must allow: ${redeployCommand(source.ID, '--allow-builds')}`,
+      );
+    await storeGitChanges(context, [
+      updateIfUnchanged('AccessToken', { ...token, Spec: { ...token.Spec, AllowsBuilds: true } }),
+    ]);
+    this.#log.add(
+      `Warning: the token ${token.Spec!.Name}, and so whoever can push, may now build images. ${gitBuildGrantWarning}\n`,
     );
+    return { isLimited };
   }
 
   #withResult(view: View, source: GitSource, run: GitRun, result: AttemptResult): GitSource {
@@ -143,6 +165,7 @@ export class ActiveRun {
     // What a person has agreed to while waiting does not hold for the commit that a later attempt finds.
     const Options = run.Options && {
       ...run.Options,
+      MayGrantBuilds: false,
       FormerSettings: State === 'retrying' ? run.Options.FormerSettings : null,
       AcceptsDataLoss: run.Options.AcceptedDigest !== '',
     };

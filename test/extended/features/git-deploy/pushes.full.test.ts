@@ -45,7 +45,7 @@ describe('a stack that is deployed by pushes to a cluster with three managers', 
     shop = await gitea.createRepository('shop');
     writeFileSync(gitea.at('token'), gitea.token);
     await shop.push(shopFiles('shop'));
-    await must(`stack deploy --git ${shop.https} --watch --allow-builds --git-credentials ${gitea.at('token')} shop`);
+    await must(`stack deploy --git ${shop.https} --watch --git-credentials ${gitea.at('token')} shop`);
     await must('exec shop_db touch /data/orders');
     await shop.addWebhook('shop', worker());
   });

@@ -78,9 +78,9 @@ describe('a deployment from git', () => {
     }
   });
 
-  it('grants builds only when an admin asks for them', async () => {
+  it('grants no builds by itself once an admin has denied them', async () => {
     cluster.tree.commit({ ...web('build: .'), Dockerfile: 'FROM scratch' });
-    for (const line of [deploy(), 'git redeploy shop'])
+    for (const line of [deploy(' --allow-builds=false'), deploy(), 'git redeploy shop'])
       assert.match(await refusal(line), /the commit has a build, which an admin must allow/, line);
     await cluster.tryShoal('git redeploy --allow-builds shop');
     assert.match(await cluster.shoal('git inspect shop'), /operate, with builds/);
@@ -90,7 +90,7 @@ describe('a deployment from git', () => {
     const builds = cluster.failBuilds(['local:1', 'bank-web:latest']);
     for (const base of ['bank-web', 'local:1']) {
       cluster.tree.commit({ ...web('build: .'), Dockerfile: `FROM ${base}` });
-      assert.match(await refusal(deploy(' --allow-builds')), /the build failed/);
+      assert.match(await refusal(deploy()), /the build failed/);
     }
     assert.deepEqual(
       builds.map((query) => query.get('pull')),
@@ -239,7 +239,7 @@ describe('a deployment from git', () => {
     assert.equal(image(), 'web:1');
   });
 
-  itInFull('builds no later commit unless an admin allows it', async () => {
+  itInFull('builds only if an admin has deployed a build, or allows it', async () => {
     cluster.tree.commit(web());
     await cluster.shoal(deploy(' --watch'));
     await cluster.push({ ...web('build: .'), Dockerfile: 'FROM scratch' });
