@@ -36,10 +36,11 @@ function* recoveryProblems(view: View): Iterable<Problem> {
   });
 }
 
-export function heldServiceProblems(view: View): Problem[] {
+/** `ignored`: a hold that needs no attention. */
+export function heldServiceProblems(view: View, ignored?: string): Problem[] {
   const { hold } = recoveryLabels;
   return [...view.list('Service')]
-    .filter(({ Spec }) => hold.read(Spec?.Labels))
+    .filter(({ Spec }) => hold.read(Spec?.Labels) && hold.read(Spec?.Labels) !== ignored)
     .map((service) =>
       serviceProblem('recovery-hold', service, {
         Severity: 'error',
