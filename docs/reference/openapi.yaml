@@ -4806,14 +4806,6 @@ components:
           description: the volumes that were read while they were in use
           items:
             type: string
-        IsOnOwnDisk:
-          type: boolean
-          description: the repository is on the same disk as the data
-        Omitted:
-          type: array
-          description: the host paths that were too large to include unasked, by volume name
-          items:
-            type: string
       required:
         - ID
         - State
@@ -9554,12 +9546,7 @@ components:
           $ref: "#/components/schemas/BackupRunInfo"
         Warnings:
           type: array
-          description: the settings that have no effect, and what a backup without labels leaves out
-          items:
-            type: string
-        Gaps:
-          type: array
-          description: the data of its service that backups lack, although its owner has not excluded it
+          description: the writable mounts that it leaves out
           items:
             type: string
         CheckedAt:
@@ -9576,7 +9563,7 @@ components:
           type: object
           additionalProperties:
             type: string
-          description: of directories that no label lists, by volume name
+          description: of project directories, by volume name
       required:
         - ID
         - Volumes
@@ -9593,12 +9580,7 @@ components:
             $ref: "#/components/schemas/VolumeBackupInfo"
         Warnings:
           type: array
-          description: the settings that have no effect
-          items:
-            type: string
-        Gaps:
-          type: array
-          description: the data that backups lack, although its owner has not excluded it
+          description: the mounts that a backup of the whole cluster leaves out
           items:
             type: string
       required:

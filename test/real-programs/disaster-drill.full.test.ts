@@ -160,7 +160,7 @@ describe('a cluster with one backup setting', function () {
       `stack deploy -d -c ${at('shop.yml')} shop`,
       `${create} cache --volume-backup off --mount source=cache,target=/data shoal/web:1`,
       `${create} dumped --volume-backup cluster --volume-backup-command "echo rows" --mount source=dumped,target=/data shoal/web:1`,
-      `${create} uploads --volume-backup-exclude /data --mount type=bind,source=/srv/uploads,target=/data shoal/web:1`,
+      `${create} uploads --mount type=bind,source=/srv/uploads,target=/data shoal/web:1`,
       `${create} built built-here:1`,
     ])
       await type(node(1), line);

@@ -9,6 +9,7 @@ import { backupLabels } from './backups/labels.js';
 import { backupLabelsOf } from './backups/settings.js';
 import { shellWarnings } from './backups/shell-syntax.js';
 import { replicaName } from './changes/group.js';
+import { dumpWarnings, leftOutOfSpec } from './mounts/left-out.js';
 import { requireSeparateDirectories, writableRepositoryWarnings } from './mounts/separate-directories.js';
 import { wordsOf } from './move-words.js';
 
@@ -18,7 +19,13 @@ export const volumeDataRules: ServiceRules = {
   specWarnings(spec, view) {
     const ofRepositories = writableRepositoryWarnings(view, spec);
     if (backupLabelsOf(view, spec) === undefined) return ofRepositories;
-    return [...ofRepositories, ...shellWarnings(spec.Labels[backupLabels.command.name])];
+    const command = spec.Labels[backupLabels.command.name];
+    return [
+      ...ofRepositories,
+      ...leftOutOfSpec(view, 'the backup', spec),
+      ...(command ? dumpWarnings(view, spec) : []),
+      ...shellWarnings(command),
+    ];
   },
   shownTask(task, view) {
     if (task.Status === null || isFinal(task.Status.State)) return task;

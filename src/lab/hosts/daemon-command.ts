@@ -1,5 +1,4 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { packageRoot } from '../../model/package-root.js';
 
@@ -60,6 +59,5 @@ export function daemonCommand(options: HostDaemonOptions, extraFlags: readonly s
     ...extraFlags,
   ]);
   // A lab asks no public authority for certificates.
-  // Its hosts share the machine's temporary directory, which outlasts each of them as a file server would.
-  return ['env', 'SHOAL_ACME_DIRECTORY=off', `SHOAL_OFFSITE_DIRECTORY=${tmpdir()}`, ...variables, ...command];
+  return ['env', 'SHOAL_ACME_DIRECTORY=off', ...variables, ...command];
 }

@@ -2,9 +2,7 @@ import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-
 import type { BackupRun, OperationInit, Service, VolumeBackup } from '../../../model/types.js';
 import { isNamedVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
-import { isNodeFiles } from './node-files.js';
 import { backupLabelsOf, isCoveredImplicitly } from './settings.js';
-import { Subjects } from './subjects.js';
 
 export interface AwaitedBackups {
   /** They begin the runs that are due. */
@@ -20,22 +18,12 @@ export interface AwaitedBackups {
  */
 export function backupsBeforeChange(
   view: View,
-  service: Service,
+  { Spec }: Service,
   { from_ms, now_ms, retry_ms }: { from_ms: number; now_ms: number; retry_ms: number },
 ): AwaitedBackups | undefined {
-  const { Spec } = service;
   const mounts = Spec?.TaskTemplate?.ContainerSpec?.Mounts ?? [];
   if (!backupLabelsOf(view, Spec)) return undefined;
-  const subjects = new Subjects(view).ofService(service);
-  // Another service may save the volumes that it shares.
-  const isOwn = ({ ServiceName, NodeID, Volumes }: VolumeBackup) =>
-    ServiceName === Spec?.Name ||
-    subjects.some(
-      (one) => one.NodeID === NodeID && one.Volumes[0] === Volumes[0] && !view.get('VolumeBackup', one.ID)?.Location,
-    );
-  const records = [...view.list('VolumeBackup')].filter(
-    (one) => one.Location !== '' && !isNodeFiles(one) && isOwn(one),
-  );
+  const records = [...view.list('VolumeBackup')].filter((one) => one.ServiceName === Spec?.Name && one.Location !== '');
   if (!mounts.some(isNamedVolume) && records.every(({ Volumes }) => Volumes.length === 0)) return undefined;
   const isRecent = (run: BackupRun | null) => Date.parse(run?.RequestedAt ?? '') >= from_ms;
   const isAtWork = ({ Run, NextAt }: VolumeBackup) => Run !== null || Date.parse(NextAt) <= now_ms;

@@ -1,176 +1,116 @@
-// The data that backups lack although its owner has not excluded it. While there is some, they do not count as a success.
+// What the cluster's backup setting and dump commands leave out.
 
 import { serviceProblem } from '../../../manager/status/judgement.js';
-import { kindsOf } from '../../../manager/volumes/host-directories.js';
+import { canBeCopied } from '../../../manager/volumes/host-directories.js';
 import { tracksData } from '../../../manager/volumes/implicit-mounts.js';
-import { backupsOfVolume } from '../../../manager/volumes/lost-data.js';
 import { futureTask } from '../../../manager/volumes/service-data.js';
-import { isRehearsal } from '../../../model/recovery.js';
-import { stackOf } from '../../../model/service/stack-label.js';
+import { isGlobal } from '../../../model/service/service-mode.js';
 import { quoteShellWord } from '../../../model/shell-words.js';
 import type { Problem } from '../../../model/status/report.js';
-import { isDesiredUp } from '../../../model/task/task-states.js';
-import type { Service, ServiceSpec, Task } from '../../../model/types.js';
-import { formatBytes } from '../../../model/units.js';
-import { directoryVolumeName } from '../../../model/volume/aliases.js';
-import { cleanPath, volumeDirectoriesLabel } from '../../../model/volume/directories.js';
-import { type HostMount, hostMountsOf, isUnpinned } from '../../../model/volume/host-mounts.js';
-import { requestedDriverOf, storageOf } from '../../../model/volume/storage.js';
+import type { Service, ServiceSpec } from '../../../model/types.js';
+import { labelledDirectoriesOf } from '../../../model/volume/directories.js';
 import type { View } from '../../../store/view.js';
-import { unasked_bytes_max } from '../machine/volume-paths.js';
-import { heirOfVolume } from '../mounts/inherit-volumes.js';
+import { isDataFile } from '../mounts/host-files.js';
 import {
   databasesWithoutJournal,
-  leftOutMounts,
+  dumpWarnings,
+  leftOutOfSpec,
+  leftOutOfTasks,
   leftOutWarning,
-  savedDirectoryNames,
-  undumpedMounts,
+  leftOutWarnings,
+  unmanagedMounts,
 } from '../mounts/left-out.js';
-import { contentsOfVolume, latestTasksOf, type WritableMount, writableMountsOf } from '../mounts/writable-mounts.js';
+import { latestTasksOf, writableMountsOf } from '../mounts/writable-mounts.js';
 import { clusterBackupLabels } from './cluster-labels.js';
-import { isExcludedMount, unaskedPathsOf, uncopiableFilesOf, unlistedDirectoriesOf } from './host-paths.js';
 import { backupLabels, inherited, optedOut } from './labels.js';
-import { backupLabelsOf, canBeCovered } from './settings.js';
+import { backupLabelsOf, canBeCovered, isCoveredImplicitly } from './settings.js';
 
-interface Gap {
-  /** Of the mount. */
-  target: string;
-  text: string;
-}
+/** The writable mounts that no backup has, of services that have not opted out. */
+export const leftOutOfClusterBackups = (view: View): string[] =>
+  [...view.list('Service')].flatMap((service) => leftOutOfService(view, service));
 
-const hasClusterBackups = (view: View) => clusterBackupLabels.times.read(view.cluster()?.Spec?.Labels) !== undefined;
-
-export const gapTextsOf = (view: View, services: Iterable<Service>): string[] =>
-  [...services].flatMap((service) => gapsOf(view, service).map(({ text }) => text));
-
-function gapsOf(view: View, service: Service): Gap[] {
-  const spec = service.Spec!;
-  if (backupLabels.times.read(spec.Labels) === optedOut || !(backupLabelsOf(view, spec) || hasClusterBackups(view)))
-    return [];
-  const lacking = (target: string, why: string) => ({
-    target,
-    text: `the backup leaves out ${target} of ${spec.Name}: ${why}`,
-  });
-  const running = [...latestTasksOf(view, service).values()].filter(isDesiredUp);
-  const tasks = (running.length > 0 ? running : [futureTask(spec, 1)]).map((task) => ({
-    ...task,
-    Spec: spec.TaskTemplate,
-  }));
-  const ofTask = (task: Task): Gap[] => {
-    if (backupLabels.command.read(backupLabelsOf(view, spec)))
-      return undumpedMounts(view, spec, task).map(({ target }) =>
-        lacking(target, 'it has only the output of the backup command'),
-      );
-    const unsaved = leftOutMounts(view, task, savedDirectoryNames(view, spec));
-    const foreign = writableMountsOf(view, task).filter((mount) => isOfOtherStack(view, service, task, mount));
-    return [
-      ...unsaved
-        .filter((mount) => isLostWithNode(view, service, task, mount))
-        .map((mount) => ({ target: mount.target, text: leftOutWarning('the backup', spec, mount) })),
-      ...foreign.map(({ target }) => lacking(target, 'it belongs to another stack')),
-    ];
-  };
-  const gaps = [
-    ...tasks.flatMap(ofTask),
-    ...uncopiableFilesOf(view, spec).map(({ target, path }) =>
-      lacking(target, `${path} cannot be copied by this path`),
-    ),
-    ...oversizedMounts(view, spec).map(({ target, path }) =>
-      lacking(target, `${path} has more than ${formatBytes(unasked_bytes_max)}, which is too much to include unasked`),
-    ),
-  ];
-  return [...new Map(gaps.map((gap) => [gap.target, gap])).values()].filter(
-    ({ target }) => !isExcludedMount(spec, target),
-  );
-}
-
-/** For a mount that is in no saved directory. What a file server or a plugin keeps is still there after a restore. */
-function isLostWithNode(view: View, service: Service, task: Task, { kind, source, target }: WritableMount): boolean {
-  const spec = service.Spec!;
-  if (kind === 'named') return !canBeCovered(spec);
-  if (kind === 'anonymous') return !tracksData(service) && contentsOfVolume(view, task, source) === 'data';
-  const mount = spec.TaskTemplate!.ContainerSpec!.Mounts.find(({ Target }) => cleanPath(Target) === target);
-  if (kind === 'driver') {
-    const driver = view.volumeOn(task.NodeID, source)?.Description ?? (mount && requestedDriverOf(mount));
-    return !driver || storageOf(driver) !== 'shared';
+function leftOutOfService(view: View, service: Service): string[] {
+  const { Spec } = service;
+  if (!Spec || backupLabels.times.read(Spec.Labels) === optedOut) return [];
+  if (tracksData(service)) return [...leftOutOfSpec(view, 'the backup', Spec), ...leftOutOfTasks(view, service)];
+  if (canBeCovered(Spec)) {
+    const mounts = writableMountsOf(view, latestTasksOf(view, service).get(0) ?? futureTask(Spec, 0)).filter(
+      ({ kind }) => kind !== 'named',
+    );
+    return [...mounts.map((mount) => leftOutWarning('the backup', Spec, mount)), ...leftOutOfTasks(view, service)];
   }
-  const hostMount = hostMountsOf(spec.TaskTemplate).find((one) => one.target === target);
-  return hostMount ? !isUnpinned(spec, hostMount) && !kindsOf(view, source).has('shared') : mount?.Type !== 'bind';
+  return leftOutWarnings(view, 'the backup', [{ ServiceName: Spec.Name, Slot: isGlobal(Spec.Mode) ? 0 : 1 }], []);
 }
 
-/** The repository of a stack gets no volume of another one, which may have no backups itself. */
-function isOfOtherStack(view: View, service: Service, { NodeID }: Task, { kind, source }: WritableMount): boolean {
-  const [stack, name] = [stackOf(service), kind === 'directory' ? directoryVolumeName(source) : source];
-  const volume = view.volumeOn(NodeID, name);
-  if (stack === '' || kind === 'driver' || kind === 'anonymous' || !volume?.Owner) return false;
-  if (volume.Owner.Stack === stack || heirOfVolume(view, volume) === stack) return false;
-  return !backupsOfVolume(view, NodeID, name).some(({ Location }) => Location);
-}
-
-/** Those that the last backup has omitted, and that the owner has not asked for since. */
-function oversizedMounts(view: View, spec: ServiceSpec): HostMount[] {
-  const [unasked, direct] = [unaskedPathsOf(view, spec), backupLabels.direct.read(spec.Labels)];
-  if (unasked.length === 0) return [];
-  const omitted = [...view.list('VolumeBackup')].flatMap(({ Location, Last }) => (Location && Last?.Omitted) || []);
-  return hostMountsOf(spec.TaskTemplate).filter(
-    ({ path, target }) =>
-      unasked.includes(path) && omitted.includes(directoryVolumeName(path)) && !direct?.includes(target),
-  );
-}
-
+/** For services that rely on the setting or on a dump, and have data that it leaves out. */
 export function coverageProblems(view: View): Problem[] {
-  if (isRehearsal(view.cluster())) return [];
+  const isSet = clusterBackupLabels.times.read(view.cluster()?.Spec?.Labels) !== undefined;
+  const records = [...view.list('VolumeBackup')].filter(({ Location }) => Location);
+  const covered = new Set(records.map(({ ServiceName }) => ServiceName));
+  const hasVolumes = (name: string) => records.some((one) => one.ServiceName === name && one.Volumes.length > 0);
   return [...view.list('Service')].flatMap((service) => {
-    const spec = service.Spec!;
-    const problem = (fields: Pick<Problem, 'Severity' | 'Details' | 'Remedy' | 'Command'>) =>
+    const { Name = '', Labels } = service.Spec ?? {};
+    const problem = (Details: string, Remedy: string, Command = '') =>
       serviceProblem('volume-backup-missing', service, {
-        Message: `The backup of ${spec.Name} is incomplete`,
-        ...fields,
-      });
-    if (!hasClusterBackups(view) && backupLabels.times.read(spec.Labels) === inherited)
-      return serviceProblem('volume-backup-missing', service, {
         Severity: 'warning',
-        Message: `${spec.Name} is not backed up`,
-        Details: `It has the label ${backupLabels.times}=${inherited}, but the cluster has no backup setting`,
-        Remedy: 'Configure cluster backups: see --backup in "shoal swarm update --help".',
+        Message: `${Name} is ${hasVolumes(Name) && backupLabelsOf(view, service.Spec) ? 'only partly' : 'not'} backed up`,
+        Details,
+        Remedy,
+        Command,
       });
-    const gaps = gapsOf(view, service);
-    if (gaps.length > 0) {
-      const [first, ...Alternatives] = gapAdvice(view, spec, gaps);
-      return {
-        ...problem({ Severity: 'error', Details: gaps.map(({ text }) => text).join('; '), ...first! }),
-        Alternatives,
-      };
-    }
-    const savesFiles = backupLabelsOf(view, spec) && !backupLabels.command.read(spec.Labels);
-    const [database] = savesFiles ? databasesWithoutJournal(view, spec) : [];
-    if (database === undefined) return [];
-    return problem({
-      Severity: 'warning',
-      Details: `the backup has the SQLite database ${database}, but not its journal, which lies outside the mount. It may lack recent transactions, or be inconsistent if one was being written`,
-      Remedy: `Keep the database in a mounted directory or volume. To accept the risk, list ${database} in the label ${backupLabels.covers}.`,
-      Command: '',
-    });
+    if (!isSet && backupLabels.times.read(Labels) === inherited)
+      return problem(
+        `It has the label ${backupLabels.times}=${inherited}, but the cluster has no backup setting`,
+        'Configure cluster backups: see --backup in "shoal swarm update --help".',
+      );
+    const hasDumps = covered.has(Name) && backupLabels.command.read(Labels);
+    const [notDumped] = hasDumps ? dumpWarnings(view, service.Spec!) : [];
+    if (notDumped)
+      return problem(
+        notDumped,
+        `Include them in the command's output, or back up files instead. List the mount paths that the output covers, or that need no backup, in the label ${backupLabels.covers}.`,
+      );
+    const leftOut =
+      isSet && (!covered.has(Name) || isCoveredImplicitly(service.Spec)) ? leftOutOfService(view, service) : [];
+    const files = savesFiles(view, service) ? unmanagedMounts(view, service.Spec!).filter(({ isFile }) => isFile) : [];
+    if (files[0] && files.length >= leftOut.length)
+      return problem(
+        files.map((file) => leftOutWarning('the backup', service.Spec!, file)).join('; '),
+        `If a file needs no backup, list its mount path in the label ${backupLabels.covers}. Otherwise copy it while the application does not write, and put it into the new mount:`,
+        `shoal cp ${quoteShellWord(`${Name}:${files[0].target}`)} ${Name}-data`,
+      );
+    const [database] = savesFiles(view, service) ? databasesWithoutJournal(view, service.Spec!) : [];
+    if (database && leftOut.length === 0)
+      return problem(
+        `the backup has the SQLite database ${database}, but not its journal, which lies outside the mount. It may lack recent transactions, or be inconsistent if one was being written`,
+        `Keep the database in a mounted directory or volume. To accept the risk, list ${database} in the label ${backupLabels.covers}.`,
+      );
+    if (leftOut.length === 0) return [];
+    const label = `${backupLabels.times}=${covered.has(Name) ? inherited : optedOut}`;
+    const how = tracksData(service)
+      ? 'Directories can be included, single files cannot. For a stack, add the label to the stack file too. Then run "shoal swarm backup".'
+      : canBeCovered(service.Spec!)
+        ? 'Of a global service, only named volumes can be backed up.'
+        : 'Backups need a replicated service without --volume-placement ignore.';
+    return problem(
+      leftOut.join('; '),
+      `If this data needs no backup, give the service the label ${label}. ${how}`,
+      tracksData(service) ? includeCommand(view, service.Spec!) : '',
+    );
   });
 }
 
-/** The ways to close the gaps, the safe one first. */
-function gapAdvice(view: View, spec: ServiceSpec, gaps: readonly Gap[]): { Remedy: string; Command: string }[] {
-  const advise = (Remedy: string, { name }: { name: string }, paths: readonly string[]) => {
-    const label = `${name}=${[...(spec.Labels[name]?.split(',') ?? []), ...paths].join()}`;
-    return {
-      Remedy: `${Remedy}, set this label; for a stack, in its file too:`,
-      Command: `shoal service update --detach --label-add ${quoteShellWord(label)} ${spec.Name}`,
-    };
-  };
-  const targets = gaps.map(({ target }) => target);
-  if (backupLabels.command.read(spec.Labels))
-    return [advise("If the command's output has this data, or it needs no backup", backupLabels.covers, targets)];
-  const exclusion = advise('If this data needs no backup', backupLabels.exclude, targets);
-  const [large] = oversizedMounts(view, spec);
-  if (large === undefined) return [exclusion];
-  const inclusion = unlistedDirectoriesOf(view, spec).includes(large.path)
-    ? advise(`To include ${large.path}`, volumeDirectoriesLabel, [large.path])
-    : advise(`To include ${large.path}, without a pause`, backupLabels.direct, [large.target]);
-  return [inclusion, exclusion];
+/** Also with the service's own schedule: its other project paths are backed up without a label, so its owner expects the same of single files. */
+function savesFiles(view: View, { Spec }: Service): boolean {
+  const labels = backupLabelsOf(view, Spec);
+  return labels !== undefined && !backupLabels.command.read(labels);
+}
+
+function includeCommand(view: View, spec: ServiceSpec): string {
+  // Only the node knows whether a path is a single file; a name with an extension probably is.
+  const paths = unmanagedMounts(view, spec)
+    .map(({ source }) => source)
+    .filter((path) => canBeCopied(view, path) && !isDataFile(view, path) && !/[^/]\.\w+$/.test(path));
+  const directories = quoteShellWord([...labelledDirectoriesOf(spec.Labels), ...paths].join(','));
+  return paths.length === 0 ? '' : `shoal service update --volume-directories ${directories} ${spec.Name}`;
 }

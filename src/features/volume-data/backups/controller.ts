@@ -1,10 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import {
-  type Controller,
-  type ControllerPlan,
-  type FeatureController,
-  transactionsOf,
-} from '../../../manager/controllers/controller.js';
+import type { Controller, ControllerPlan, FeatureController } from '../../../manager/controllers/controller.js';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { waitsOnLoss } from '../../../manager/volumes/lost-data.js';
 import { complete } from '../../../model/encoding/codec.js';
@@ -23,7 +18,6 @@ import { hasWorkEnded } from '../work/states.js';
 import { isStateBehind, stateService, stateSubject } from './cluster-state.js';
 import { planDeferredRetention } from './deferred-retention.js';
 import { backupLabels } from './labels.js';
-import { isNodeFiles, recordNodeFiles } from './node-files.js';
 import { planSecretsTests } from './passwords/secrets-test.js';
 import { nextAfter, overdueAfter, retryTime, withLabels } from './planned-runs.js';
 import { endRun, type RunStep, startRun, watchRun } from './runs.js';
@@ -59,7 +53,7 @@ function concerns({ kind, before, after }: Change, view: View): boolean {
   }
   if (kind === 'Node')
     return (before as Node | undefined)?.Status?.State !== (after as Node | undefined)?.Status?.State;
-  return ['Volume', 'VolumeLocation', 'VolumeChange', 'VolumeCopy', 'NodePaths'].includes(kind);
+  return ['Volume', 'VolumeLocation', 'VolumeChange', 'VolumeCopy'].includes(kind);
 }
 
 interface Planning {
@@ -84,8 +78,6 @@ function plan(view: View, now: number, random: Random): ControllerPlan {
     if (at_ms > now) wakeAt = Math.min(wakeAt ?? at_ms, at_ms);
     return at_ms <= now;
   };
-  const recording = transactionsOf('reconcile', now, recordNodeFiles(view, random));
-  if (recording.length > 0) return { transactions: recording, wakeAt: now };
   const works = [...view.list('VolumeWork')].filter(({ Action }) => Action === 'backup');
   const planning = { view, now, random, isDue, works };
   const Operations: OperationInit[] = [];
@@ -129,7 +121,7 @@ export function wantedRecords(view: View, now: number): Wanted[] {
     wanted.set(subject.ID, { record, ...(service && { service }) });
   };
   for (const service of view.list('Service'))
-    if (backupLabelsOf(view, service.Spec)) for (const subject of subjects.savedBy(service)) add(subject, service);
+    if (backupLabelsOf(view, service.Spec)) for (const subject of subjects.ofService(service)) add(subject, service);
   const state = stateService();
   if (backupLabelsOf(view, state.Spec)) add(stateSubject(view), state);
   for (const record of view.list('VolumeBackup')) if (!wanted.has(record.ID)) add(subjects.followed(record));
@@ -148,7 +140,7 @@ export function recordOf(view: View, subject: BackupSubject): VolumeBackup {
 function advance({ view, now, random, isDue, works }: Planning, { record, service }: Wanted): RunStep {
   const { Run: run } = record;
   // A dump needs a running task. While the stack is stopped, its data does not change either.
-  const skipsDumps = service?.Stop && !isNodeFiles(record) && backupLabels.command.read(service.Spec?.Labels);
+  const skipsDumps = service?.Stop && backupLabels.command.read(service.Spec?.Labels);
   if (skipsDumps && run && (run.WorkID || run.Attempt > 0) && !run.IsCancelled)
     return { record: { ...record, Run: { ...run, IsCancelled: true } } };
   if (run?.WorkID) return { record: watchRun(view, record, run, now, isDue) };
@@ -166,7 +158,7 @@ function advance({ view, now, random, isDue, works }: Planning, { record, servic
 export function withRun(view: View, record: VolumeBackup, service: Service, fields: Partial<BackupRun>, now: number) {
   const run = complete('BackupRun', { RequestedAt: new Date(now).toISOString(), ...fields });
   try {
-    return { ...record, Run: { ...run, ...settingsOf(view, service), ...(isNodeFiles(record) && { Command: [] }) } };
+    return { ...record, Run: { ...run, ...settingsOf(view, service) } };
   } catch (thrown) {
     if (!(thrown instanceof ShoalError)) throw thrown;
     return endRun(record, run, now, { Error: thrown.message });

@@ -3,8 +3,6 @@ import { namedVolumesOf } from '../../../manager/volumes/task-volumes.js';
 import { stackOf } from '../../../model/service/stack-label.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Service, VolumeBackup, VolumeChange } from '../../../model/types.js';
-import { directoryVolumeName } from '../../../model/volume/aliases.js';
-import { hostMountsOf } from '../../../model/volume/host-mounts.js';
 import type { View } from '../../../store/view.js';
 import type { MovingGroup } from '../changes/group.js';
 import { mayRun } from '../changes/group.js';
@@ -40,10 +38,7 @@ export function globalUsers(view: View, nodeID: string, names: readonly string[]
     (task) =>
       task.Slot === 0 &&
       (mayRun(task) || task.IsSuspended) &&
-      (namedVolumesOf(view, task).some(({ mount }) => names.includes(mount.Source)) ||
-        hostMountsOf(task.Spec).some(
-          ({ path, isWritable }) => isWritable && names.includes(directoryVolumeName(path)),
-        )),
+      namedVolumesOf(view, task).some(({ mount }) => names.includes(mount.Source)),
   );
   return [...new Set(tasks.flatMap(({ ServiceID }) => view.get('Service', ServiceID) ?? []))].filter(
     ({ Spec }) => Spec?.Mode?.Global,

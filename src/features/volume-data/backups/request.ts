@@ -11,7 +11,6 @@ import { nameOfVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
 import { recordOf } from './controller.js';
 import { backupLabels } from './labels.js';
-import { isNodeFiles } from './node-files.js';
 import { clearPartlyRestored } from './partial-restores.js';
 import { withLabels } from './planned-runs.js';
 import { obstacleTo } from './runs.js';
@@ -46,7 +45,7 @@ export function requestBackup(
   const labels = backupLabelsOf(view, labelled?.service.Spec);
   const Repository = request.repository ?? (labelled && settingsOf(view, labelled.service).Repository);
   if (Repository === undefined) throw noRepositoryError(name);
-  const usualCommand = labelled && isNodeFiles(labelled.subject) ? [] : (backupLabels.command.read(labels) ?? []);
+  const usualCommand = backupLabels.command.read(labels) ?? [];
   const Command = request.command ?? usualCommand;
   if (Command.length === 0 && isDumpOnly(view, subject))
     throw new ShoalError(

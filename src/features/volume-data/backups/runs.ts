@@ -20,10 +20,9 @@ import { awaitsVolumeBackups, imagesToSave, stateKeepWithin_ms } from './cluster
 import { pendingRemovals } from './deferred-retention.js';
 import { historiesOf } from './history.js';
 import { backupLabels, isFolder } from './labels.js';
-import { isNodeFiles } from './node-files.js';
 import { partialRestoreSuspicion } from './partial-restores.js';
 import { overdueAfter } from './planned-runs.js';
-import { backupSelection, directBackupOffer, unaskedVolumes } from './selection.js';
+import { backupSelection, directBackupOffer } from './selection.js';
 import { seriesOf } from './series.js';
 import { isCoveredImplicitly } from './settings.js';
 import { isClusterState } from './state-snapshots.js';
@@ -49,9 +48,8 @@ export function watchRun(view: View, record: VolumeBackup, run: BackupRun, now: 
   const work = view.get('VolumeWork', run.WorkID);
   const { State, Err = '', Warning = '', Snapshots: [snapshot] = [], PauseMilliseconds = 0 } = work?.Status ?? {};
   const { ID: SnapshotID = '', Size = 0, Sizes = {}, Suspicion = '', Direct = [] } = snapshot ?? {};
-  const { Expired = [], Damage = '', ImageError = '', Omitted = [], IsOnOwnDisk } = work?.Status ?? {};
-  const findings = { Damage, ImageError, Omitted, ...(IsOnOwnDisk && { IsOnOwnDisk }) };
-  const saved = { SnapshotID, Direct, Size, Sizes, Suspicion, PauseMilliseconds, Expired, ...findings };
+  const { Expired = [], Damage = '', ImageError = '' } = work?.Status ?? {};
+  const saved = { SnapshotID, Direct, Size, Sizes, Suspicion, PauseMilliseconds, Expired, Damage, ImageError };
   // A snapshot that is saved is good, whatever happens afterwards.
   const fail = (why: string) =>
     endRun(record, run, now, { ...saved, Error: snapshot ? `older backups were not removed: ${why}` : why });
@@ -94,10 +92,7 @@ export function startRun(
   const IsRepositoryDamaged = damageOf(view, record) !== '';
   if (awaitsVolumeBackups(view, record, isDue)) return awaiting('the backups of volumes');
   const { NodeID, Stack } = record;
-  const { Repository, Command, IsByStackToken } = run;
-  // A project's files shrink whenever their owner edits them.
-  const IsAccepted =
-    run.IsAccepted || (isNodeFiles(record) && !view.byName('Service', record.ServiceName)?.Spec?.Mode?.Global);
+  const { Repository, Command, IsAccepted, IsByStackToken } = run;
   const isDump = Command.length > 0;
   const Series = seriesOf(view, record, isDump);
   const onNode = others.filter((work) => work.NodeID === NodeID);
@@ -133,7 +128,6 @@ export function startRun(
       HasExceededPause: MaxPauseMilliseconds <= record.ExceededPauseMilliseconds,
       Suspicion: partialRestoreSuspicion(view, NodeID, record.Volumes),
       ...(IsByStackToken && { IsByStackToken }),
-      Unasked: isDump ? [] : unaskedVolumes(view, record, Direct),
       StopsCommand: hasLimit,
       Images: imagesToSave(view, record),
       RestoredSnapshotID: record.RestoredSnapshotID,

@@ -1,5 +1,4 @@
 import { replicaOf } from '../../../manager/volumes/changes.js';
-import { specsByPath } from '../../../manager/volumes/host-directories.js';
 import { mountsByNode } from '../../../manager/volumes/task-volumes.js';
 import { stackOf } from '../../../model/service/stack-label.js';
 import { quotePath } from '../../../model/shell-words.js';
@@ -9,7 +8,6 @@ import { isDirectoryName, parseAnonymousName } from '../../../model/volume/alias
 import { cleanPath, hostPathOf, isPathWithin } from '../../../model/volume/directories.js';
 import type { View } from '../../../store/view.js';
 import { groupOfVolumes } from '../changes/group.js';
-import { unaskedPathsOf } from './host-paths.js';
 import { backupLabels } from './labels.js';
 import type { BackupSubject } from './subjects.js';
 
@@ -40,25 +38,13 @@ export function backupSelection(view: View, subject: BackupSubject): Pick<Backup
   return { Direct, Excluded: [...new Set(Excluded)] };
 }
 
-/** The host paths among the subject's volumes that no label asks for. */
-export function unaskedVolumes(view: View, { NodeID, Volumes }: BackupSubject, direct: readonly string[]): string[] {
-  return Volumes.filter((name) => {
-    const path = view.volumeOn(NodeID, name)?.Description?.Alias?.Directory;
-    const isUnasked = (spec: ServiceSpec) => unaskedPathsOf(view, spec).includes(path!);
-    const { mounting, managing } = specsByPath(view);
-    return path && !direct.includes(name) && !managing.has(path) && mounting.get(path)?.some(isUnasked);
-  });
-}
-
 /** For the paths in the service's labels that have no effect. */
 export function selectionWarnings(view: View, subject: BackupSubject): string[] {
   const { direct, exclude } = backupLabels;
   const spec = view.byName('Service', subject.ServiceName)?.Spec;
   if (!spec || !(direct.name in spec.Labels || exclude.name in spec.Labels)) return [];
-  const subjects = [subject, ...[...view.list('VolumeBackup')].filter(({ ServiceName }) => ServiceName === spec.Name)];
-  const mounts = subjects.flatMap((one) => mountsOf(view, one)).filter((mount) => mount.spec.Name === spec.Name);
-  const Direct = subjects.flatMap((one) => backupSelection(view, one).Direct);
-  const targets = spec.TaskTemplate?.ContainerSpec?.Mounts.map(({ Target }) => cleanPath(Target)) ?? [];
+  const mounts = mountsOf(view, subject).filter((mount) => mount.spec.Name === spec.Name);
+  const { Direct } = backupSelection(view, subject);
   return [
     ...(direct.read(spec.Labels) ?? [])
       .filter((path) => !mounts.some(({ target, volume }) => target === path && Direct.includes(volume)))
@@ -67,7 +53,7 @@ export function selectionWarnings(view: View, subject: BackupSubject): string[] 
           `${path} in the label ${direct} has no effect: ${spec.Name} mounts no whole volume of the backup there`,
       ),
     ...(exclude.read(spec.Labels) ?? [])
-      .filter((path) => !targets.includes(path) && !mounts.some((mount) => isInMount(path, mount, mounts)))
+      .filter((path) => !mounts.some((mount) => isInMount(path, mount, mounts)))
       .map(
         (path) => `${path} in the label ${exclude} has no effect: in ${spec.Name} it lies in no volume of the backup`,
       ),

@@ -1,6 +1,6 @@
 import { type FeatureStatus, newProblem } from '../../../manager/status/judgement.js';
 import { messageOf } from '../../../model/errors.js';
-import { abbreviatedList, nodeNameByID, nodeReference } from '../../../model/node/node-names.js';
+import { nodeNameByID, nodeReference } from '../../../model/node/node-names.js';
 import { isRehearsal } from '../../../model/recovery.js';
 import type { Problem } from '../../../model/status/report.js';
 import { joinedNames } from '../../../model/text.js';
@@ -16,7 +16,7 @@ import { isOverdue, retryTime } from './planned-runs.js';
 import { obstacleTo } from './runs.js';
 import { backupLabelsOf, settingsOf } from './settings.js';
 import { isClusterState } from './state-snapshots.js';
-import { isInRepositoryOf, repositoryCheckID } from './verification/checks.js';
+import { isInRepositoryOf } from './verification/checks.js';
 
 /** No later run may come that would end the problem of one by hand. */
 const failureShown_ms = 3_600_000;
@@ -26,13 +26,8 @@ const subjectOf = (view: View, { Volumes, ServiceName }: VolumeBackup) =>
 const labelledOf = (view: View) => [...view.list('VolumeBackup')].filter(({ Location }) => Location !== '');
 
 export const backupsStatus: FeatureStatus = {
-  problems: (view, now_ms) => [
-    ...[...view.list('VolumeBackup')].flatMap((record) => [
-      ...problemsOf(view, record, now_ms),
-      ...imageProblems(record),
-    ]),
-    ...ownDiskProblems(view),
-  ],
+  problems: (view, now_ms) =>
+    [...view.list('VolumeBackup')].flatMap((record) => [...problemsOf(view, record, now_ms), ...imageProblems(record)]),
   summary(view) {
     const records = labelledOf(view);
     if (records.length === 0) return {};
@@ -118,7 +113,7 @@ function problemsOf(view: View, record: VolumeBackup, now_ms: number): Problem[]
     const accept = { Remedy: 'Accept the backup only if the data is correct:', Command: command('--accept ') };
     problems.push({
       ...newProblem('volume-backup-suspect', ID, {
-        Severity: 'error',
+        Severity: LastGood ? 'error' : 'warning',
         Message: `The last backup of ${subject} looks wrong, so retention is stopped`,
         Details: suspect.Suspicion,
         Remedy: obstacle
@@ -160,20 +155,6 @@ function problemsOf(view: View, record: VolumeBackup, now_ms: number): Problem[]
     );
   }
   return problems;
-}
-
-function ownDiskProblems(view: View): Problem[] {
-  const records = labelledOf(view).filter((one) => one.LastGood?.IsOnOwnDisk && isInRepositoryOf(one, one.LastGood));
-  return Array.from(
-    Map.groupBy(records, ({ Location, NodeID }) => repositoryCheckID(Location, NodeID)),
-    ([id, all]) =>
-      newProblem('backup-on-same-disk', id, {
-        Severity: 'error',
-        Message: `The backup repository ${all[0]!.Location} is on the same disk as the data`,
-        Details: `If that disk of ${nodeNameByID(view, all[0]!.NodeID)} fails, ${abbreviatedList(all.map((one) => subjectOf(view, one)))} cannot be restored`,
-        Remedy: 'Back up to S3, SFTP or another disk: see --backup-repository in "shoal swarm update --help".',
-      }),
-  );
 }
 
 function imageProblems({ ID, Location, LastGood }: VolumeBackup): Problem[] {

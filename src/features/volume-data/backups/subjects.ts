@@ -1,7 +1,4 @@
-import { isDeepStrictEqual } from 'node:util';
-import { specsByPath } from '../../../manager/volumes/host-directories.js';
 import { currentData, type ReplicaData } from '../../../manager/volumes/replica-data.js';
-import { futureTask } from '../../../manager/volumes/service-data.js';
 import { namedMountsOf, volumeNamesByNode } from '../../../manager/volumes/task-volumes.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { stackOf } from '../../../model/service/stack-label.js';
@@ -12,12 +9,10 @@ import { nameOfVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
 import { groupsOn, type MovingGroup, replicaName } from '../changes/group.js';
 import { isUnmanagedDirectory } from '../mounts/aliased-volumes.js';
-import { leftOutMounts } from '../mounts/left-out.js';
-import { latestTasksOf, writableMountsOf } from '../mounts/writable-mounts.js';
+import { latestTasksOf } from '../mounts/writable-mounts.js';
 import { globalUsers, globalVolumes } from './global-services.js';
 import { backupLabels } from './labels.js';
-import { nodeFileSubjects } from './node-files.js';
-import { backupLabelsOf, backupMakesRedundant, isCoveredImplicitly } from './settings.js';
+import { backupLabelsOf, isCoveredImplicitly } from './settings.js';
 
 /** Volumes that are backed up together, where they are now. */
 export type BackupSubject = Pick<VolumeBackup, 'ID' | 'Stack' | 'ServiceName' | 'Slot' | 'Volumes' | 'NodeID'>;
@@ -50,48 +45,8 @@ export class Subjects {
    * are those of replicas that are scaled away. A service without any gets one without volumes, whose runs fail: its owner must not believe in backups.
    */
   ofService(service: Service): BackupSubject[] {
-    const isGlobal = service.Spec?.Mode?.Global;
-    const data = isGlobal ? this.#ofGlobalService(service) : this.#ofReplicas(service);
-    const found = [...data, ...nodeFileSubjects(this.view, service)];
-    if (found.length > 0 || isCoveredImplicitly(service.Spec)) return found;
-    const replica = { ServiceName: service.Spec?.Name ?? '', Slot: isGlobal ? 0 : 1 };
-    return [{ ...replica, ID: replicaName(replica), Stack: stackOf(service), NodeID: '', Volumes: [] }];
-  }
-
-  /** Those that the service's labels back up. Of the services that share volumes, only one does. */
-  savedBy(service: Service): BackupSubject[] {
-    return this.ofService(service).filter(
-      (subject) => subject.Slot === 0 || subject.Volumes.length === 0 || !this.#isSavedByOther(service, subject),
-    );
-  }
-
-  #isSavedByOther(service: Service, subject: BackupSubject): boolean {
-    const { NodeID, Volumes } = subject;
-    const names = new Set(this.groupWith(NodeID, Volumes[0]!).uses.map(({ ServiceName }) => ServiceName));
-    names.delete(subject.ServiceName);
-    return names.values().some((name) => {
-      const other = this.view.byName('Service', name);
-      if (!other || !backupLabelsOf(this.view, other.Spec) || !backupMakesRedundant(other.Spec!, service.Spec!))
-        return false;
-      if ([other, service].some(({ Spec }) => backupLabels.command.read(Spec?.Labels))) return false;
-      const twin = this.ofService(other).find(
-        (one) => one.NodeID === NodeID && isDeepStrictEqual(one.Volumes, Volumes),
-      );
-      return twin !== undefined && this.#rankOf(other, twin) < this.#rankOf(service, subject);
-    });
-  }
-
-  /** The lowest saves shared volumes: one with labels, then a writer, and then the one that has done so before, whose series continues. */
-  #rankOf({ Spec }: Service, { ID, Slot, NodeID, Volumes }: BackupSubject): string {
-    const task = { ...futureTask(Spec!, Slot), NodeID };
-    const isReader = leftOutMounts(this.view, task, Volumes).length === writableMountsOf(this.view, task).length;
-    return (
-      [isCoveredImplicitly(Spec), isReader, !this.view.get('VolumeBackup', ID)?.Location].map(Number).join('') + ID
-    );
-  }
-
-  #ofReplicas(service: Service): BackupSubject[] {
     const [ServiceName, Stack] = [service.Spec?.Name ?? '', stackOf(service)];
+    if (service.Spec?.Mode?.Global) return this.#ofGlobalService(service);
     const sources = namedMountsOf(service.Spec?.TaskTemplate).map(({ Source }) => Source);
     const replicas = [...this.view.tasksOfService(service.ID)].filter((task) => isDesiredUp(task) || task.IsSuspended);
     const slots = new Set(replicas.map(({ Slot }) => Slot));
@@ -112,14 +67,14 @@ export class Subjects {
       const tasks = [...latestTasksOf(this.view, service).values()].filter(({ Slot }) => slots.has(Slot));
       found.push(...tasks.map(({ Slot, NodeID }) => subject(Slot, NodeID, [dumpName(ServiceName)])));
     }
-    return found;
+    return found.length > 0 || isCoveredImplicitly(service.Spec) ? found : [subject(1, '', [])];
   }
 
   #ofGlobalService(service: Service): BackupSubject[] {
     const { Name: ServiceName, Labels } = service.Spec!;
     const common = { Stack: stackOf(service), ServiceName, Slot: 0 };
     const dump = backupLabels.command.read(Labels) ? [dumpName(ServiceName)] : [];
-    return [...globalVolumes(this.view, service)]
+    const found = [...globalVolumes(this.view, service)]
       .map(([NodeID, names]) => ({
         ...common,
         ID: `${ServiceName}.${NodeID}`,
@@ -127,6 +82,9 @@ export class Subjects {
         Volumes: names.length > 0 ? names : dump,
       }))
       .filter(({ Volumes }) => Volumes.length > 0);
+    return found.length > 0 || isCoveredImplicitly(service.Spec)
+      ? found
+      : [{ ...common, ID: replicaName(common), NodeID: '', Volumes: [] }];
   }
 
   /** For a run by hand. `labelled`: the subject that a service's labels back up, if there is one; those that mount the volume come first. */
@@ -139,12 +97,10 @@ export class Subjects {
       (a, b) => Number(mountsIt(b.ServiceName)) - Number(mountsIt(a.ServiceName)) || a.Slot - b.Slot,
     );
     const services = uses.flatMap((use) => this.view.byName('Service', use.ServiceName) ?? []);
-    const mounting = specsByPath(this.view).mounting.get(volume.Description?.Alias?.Directory ?? '') ?? [];
-    services.push(...mounting.flatMap(({ Name }) => this.view.byName('Service', Name) ?? []));
     const [labelled] = [...services, ...globalUsers(this.view, NodeID, [name])]
       .filter(({ Spec }) => backupLabelsOf(this.view, Spec))
       .sort((a, b) => Number(isCoveredImplicitly(a.Spec)) - Number(isCoveredImplicitly(b.Spec)))
-      .flatMap((service) => this.savedBy(service).map((subject) => ({ service, subject })))
+      .flatMap((service) => this.ofService(service).map((subject) => ({ service, subject })))
       .filter(({ subject }) => subject.NodeID === NodeID && subject.Volumes.includes(name));
     const { ServiceName = '', Slot = 0 } = labelled?.subject ?? uses.find((use) => mountsIt(use.ServiceName)) ?? {};
     const Volumes = this.#volumesWith(NodeID, name, Stack);

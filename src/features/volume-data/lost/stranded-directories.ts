@@ -1,5 +1,4 @@
 import { replicaOf } from '../../../manager/volumes/changes.js';
-import { backupsOfVolume } from '../../../manager/volumes/lost-data.js';
 import { volumeLocationID } from '../../../manager/volumes/replica-data.js';
 import { quoteShellWord } from '../../../model/shell-words.js';
 import type { VolumeUse } from '../../../model/types.js';
@@ -13,10 +12,8 @@ import { unmanagedDirectoriesOf } from '../mounts/aliased-volumes.js';
 export function strandedDirectories(view: View, nodeID: string, use: VolumeUse): string[] {
   if ([...wholeView(view).list('Recovery')].some(({ Nodes }) => Nodes.some(({ ID }) => ID === nodeID))) return [];
   return unmanagedDirectoriesOf(view, use.ServiceName).filter((path) => {
-    const name = directoryVolumeName(path);
-    const location = wholeView(view).get('VolumeLocation', volumeLocationID(name, replicaOf(use)));
-    const isSaved = backupsOfVolume(view, nodeID, name).some(({ LastGood }) => LastGood?.Sizes[name] !== undefined);
-    return location?.NodeID !== '' && !isSaved;
+    const location = wholeView(view).get('VolumeLocation', volumeLocationID(directoryVolumeName(path), replicaOf(use)));
+    return location?.NodeID !== '';
   });
 }
 

@@ -26,9 +26,6 @@ export interface BackupMachine {
   /** Throws unless backups can be saved in it. `mayCreate`: one that does not exist is created; two nodes must not do that at once. It gets the `WorkerKey`. Resolves as `list` does; damage is a finding. */
   prepare(use: RepositoryUse, options: { series: string; mayCreate: boolean }): Promise<BackupSnapshot[]>;
 
-  /** Looks at the volumes themselves before a backup. Without any, the engine's disk stands for the data's. */
-  inspectSources(use: RepositoryUse, request: SourceInspection): Promise<SourceFindings>;
-
   /** Makes one snapshot. If it throws, there is none, or one that has all the data. */
   save(use: RepositoryUse, request: SaveRequest): Promise<BackupSnapshot>;
 
@@ -61,17 +58,8 @@ export interface BackupMachine {
 }
 
 export type BackupFinding = Partial<
-  Pick<VolumeWorkStatus, 'Damage' | 'Output' | 'Warning' | 'Files' | 'Snapshots' | 'IsUndecided'> & SourceFindings
+  Pick<VolumeWorkStatus, 'Damage' | 'Output' | 'Warning' | 'Files' | 'Snapshots' | 'IsUndecided'>
 >;
-
-export type SourceFindings = Pick<VolumeWorkStatus, 'Omitted' | 'IsOnOwnDisk'>;
-
-export interface SourceInspection {
-  volumes: readonly string[];
-  /** Both as in BackupOrder. */
-  excluded: readonly string[];
-  unasked: readonly string[];
-}
 
 /** One work's use of a repository. */
 export interface RepositoryUse {

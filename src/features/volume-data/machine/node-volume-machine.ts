@@ -11,7 +11,6 @@ import type { TransferPermit, TransferRequest, VolumeMachine } from './volume-ma
 export class NodeVolumeMachine implements VolumeMachine {
   readonly backups: BackupMachine = {
     prepare: async (...args) => (await this.#load()).backups.prepare(...args),
-    inspectSources: async (...args) => (await this.#load()).backups.inspectSources(...args),
     save: async (...args) => (await this.#load()).backups.save(...args),
     forget: async (...args) => (await this.#load()).backups.forget(...args),
     list: async (...args) => (await this.#load()).backups.list(...args),

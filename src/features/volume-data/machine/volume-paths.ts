@@ -17,6 +17,3 @@ export const stagedVolumes = (
   direct: readonly string[],
   excluded: readonly string[],
 ): string[] => volumes.filter((name) => !direct.includes(name) && !excluded.includes(name));
-
-/** Of a host path that no label lists. More than this is rather a media library than an application's data, and could fill a disk or a bucket. */
-export const unasked_bytes_max = 10 * 1024 ** 3;

@@ -1,34 +1,22 @@
-import {
-  hostDirectoriesOf,
-  kindsOf,
-  managedDirectoriesOf,
-  specsByPath,
-} from '../../../manager/volumes/host-directories.js';
-import { stackLabel } from '../../../model/service/stack-label.js';
-import type { ServiceSpec, VolumeDescription, VolumeWork } from '../../../model/types.js';
+import { hostDirectoriesOf, kindsOf, managedDirectoriesOf } from '../../../manager/volumes/host-directories.js';
+import { stackOf } from '../../../model/service/stack-label.js';
+import type { VolumeDescription, VolumeWork } from '../../../model/types.js';
 import { directoryVolumeName, isDirectoryName } from '../../../model/volume/aliases.js';
 import { volumeDirectoriesLabel } from '../../../model/volume/directories.js';
 import type { View } from '../../../store/view.js';
-import { unaskedPathsOf } from '../backups/host-paths.js';
 import { directoryAlias, recordedProjectDirectory } from './project-directories.js';
 
-/** The host paths of the service that Shoal may read and restore. */
-export const savedPathsOf = (view: View, spec: ServiceSpec | null | undefined): string[] => [
-  ...managedDirectoriesOf(view, spec),
-  ...unaskedPathsOf(view, spec),
-];
-
-/** The path that a service gives a directory's name. A stack has only the directories of its own services. */
+/** The path that an admin's label or a project gives a directory's name. A stack has only the directories of its own services. */
 export function labelledDirectory(view: View, name: string, stack = ''): string | undefined {
-  const { mounting, managing } = specsByPath(view);
-  const path = [...managing.keys(), ...mounting.keys()].find((one) => directoryVolumeName(one) === name) ?? '';
-  const isSaved = [...(managing.get(path) ?? []), ...(mounting.get(path) ?? [])].some(
-    (spec) => (stack === '' || spec.Labels[stackLabel] === stack) && savedPathsOf(view, spec).includes(path),
+  return (
+    [...view.list('Service')]
+      .filter((service) => stack === '' || stackOf(service) === stack)
+      .flatMap(({ Spec }) => managedDirectoriesOf(view, Spec))
+      .find((path) => directoryVolumeName(path) === name) ?? recordedProjectDirectory(view, name, stack)?.Directory
   );
-  return isSaved ? path : recordedProjectDirectory(view, name, stack)?.Directory;
 }
 
-/** The directories that keep the service on its node, and that no move includes. */
+/** The directories that keep the service on its node, and that no backup, copy or move includes. */
 export const unmanagedDirectoriesOf = (view: View, serviceName: string): string[] =>
   hostDirectoriesOf(view, view.byName('Service', serviceName)?.Spec).flatMap(({ path, isManaged }) =>
     isManaged ? [] : path,

@@ -3,7 +3,7 @@ import type { Controller, ControllerPlan, FeatureController } from '../../../man
 import { isTaskRunning } from '../../../manager/reconcile/slots/task-state.js';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { changesUnderWay } from '../../../manager/volumes/changes.js';
-import { hostDirectoriesOf } from '../../../manager/volumes/host-directories.js';
+import { hostDirectoriesOf, managedDirectoriesOf } from '../../../manager/volumes/host-directories.js';
 import { hasOtherMountAt, tracksData } from '../../../manager/volumes/implicit-mounts.js';
 import { mustNotStartEmpty } from '../../../manager/volumes/lost-data.js';
 import { rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
@@ -36,7 +36,6 @@ import type { Change, View } from '../../../store/view.js';
 import { backupLabels, optedOut } from '../backups/labels.js';
 import { liveTasksOf, replicaName } from '../changes/group.js';
 import { workOf } from '../changes/progress.js';
-import { savedPathsOf } from './aliased-volumes.js';
 import { waitsForVolumeNode } from './empty-volumes.js';
 import { inheritVolumes } from './inherit-volumes.js';
 import { isLastRecord, updateDirectoryAliases } from './project-directories.js';
@@ -253,7 +252,7 @@ function removeUnusedAliases({ view }: MountPlan): OperationInit[] {
       .flatMap((location) => [location, { ...location, NodeID: rejoined.get(location.NodeID)?.ID ?? '' }])
       .map((location) => volumeAt(view, location)),
   );
-  const managed = new Set([...view.list('Service')].flatMap(({ Spec }) => savedPathsOf(view, Spec)));
+  const managed = new Set([...view.list('Service')].flatMap(({ Spec }) => managedDirectoriesOf(view, Spec)));
   const inPlace = [...view.list('VolumeCopy')].filter(({ IsInPlace }) => IsInPlace);
   const changing = new Set(changesUnderWay(view).flatMap(volumeNamesOf));
   const isUsed = (volume: Volume) => {

@@ -1,19 +1,30 @@
 import { posix } from 'node:path';
-import { hostDirectoriesOf, hostPathOn } from '../../../manager/volumes/host-directories.js';
+import { hostPathOn, managedDirectoriesOf } from '../../../manager/volumes/host-directories.js';
+import { backupsOfVolume } from '../../../manager/volumes/lost-data.js';
 import { futureTask } from '../../../manager/volumes/service-data.js';
 import { volumePlacementLabel, volumePlacementOf } from '../../../model/service/local-volumes.js';
 import { isGlobal } from '../../../model/service/service-mode.js';
-import type { ServiceSpec, Task, VolumeUse } from '../../../model/types.js';
+import { stackOf } from '../../../model/service/stack-label.js';
+import { isDesiredUp } from '../../../model/task/task-states.js';
+import { joinedNames } from '../../../model/text.js';
+import type { Service, ServiceSpec, Task, VolumeUse } from '../../../model/types.js';
 import { directoryVolumeName } from '../../../model/volume/aliases.js';
-import { isPathWithin, labelledDirectoriesOf, volumeDirectoriesLabel } from '../../../model/volume/directories.js';
+import {
+  cleanPath,
+  isPathWithin,
+  labelledDirectoriesOf,
+  volumeDirectoriesLabel,
+} from '../../../model/volume/directories.js';
 import { hostMountsOf } from '../../../model/volume/host-mounts.js';
 import type { View } from '../../../store/view.js';
-import { coveredPathsOf } from '../backups/host-paths.js';
-import { labelledDirectory, savedPathsOf } from './aliased-volumes.js';
+import { backupLabels } from '../backups/labels.js';
 import { dataFileAdvice } from './host-files.js';
+import { heirOfVolume } from './inherit-volumes.js';
 import { latestTasksOf, stableNameOf, type WritableMount, writableMountsOf } from './writable-mounts.js';
 
 type Replica = Pick<VolumeUse, 'ServiceName' | 'Slot'>;
+
+const coveredPathsOf = ({ Labels }: ServiceSpec) => backupLabels.covers.read(Labels)?.split(',').map(cleanPath) ?? [];
 
 /** The writable mounts of the task whose data is in none of the volumes `names`. */
 export function leftOutMounts(view: View, task: Task, names: readonly string[]): WritableMount[] {
@@ -45,35 +56,26 @@ export function leftOutWarnings(
   return [...new Set(warnings)];
 }
 
-/** Also of those that the service shares with another one, which has them saved. */
-export function savedDirectoryNames(view: View, spec: ServiceSpec): string[] {
-  const shared = hostDirectoriesOf(view, spec).map(({ path }) => directoryVolumeName(path));
-  return [
-    ...savedPathsOf(view, spec).map(directoryVolumeName),
-    ...shared.filter((name) => labelledDirectory(view, name)),
-  ];
-}
-
-/** The writable mounts that copies of a service with this spec leave out. */
-function unmanagedMounts(view: View, spec: ServiceSpec): WritableMount[] {
+/** The writable mounts that backups and copies of a service with this spec leave out. */
+export function unmanagedMounts(view: View, spec: ServiceSpec): WritableMount[] {
   if (!spec.TaskTemplate?.ContainerSpec?.Mounts.length) return [];
-  const names = savedDirectoryNames(view, spec);
+  const names = managedDirectoriesOf(view, spec).map(directoryVolumeName);
   const service = view.byName('Service', spec.Name);
   const [latest] = service ? latestTasksOf(view, service).values() : [];
   const task = { ...futureTask(spec, 1), NodeID: latest?.NodeID ?? '' };
-  const isCovered = ({ isFile, target }: WritableMount) => isFile && coveredPathsOf(spec.Labels).includes(target);
+  const isCovered = ({ isFile, target }: WritableMount) => isFile && coveredPathsOf(spec).includes(target);
   return leftOutMounts(view, task, names).filter((mount) => mount.kind !== 'named' && !isCovered(mount));
 }
 
 /** The targets of SQLite databases that are backed up as single files. Their journals lie beside them in the container, where the mount does not reach. */
 export function databasesWithoutJournal(view: View, spec: ServiceSpec): string[] {
-  const databases = savedPathsOf(view, spec).filter((path) =>
+  const databases = managedDirectoriesOf(view, spec).filter((path) =>
     [...view.volumesNamed(directoryVolumeName(path))].some(({ NodeID }) => hostPathOn(view, NodeID, path)?.IsSQLite),
   );
   return hostMountsOf(spec.TaskTemplate)
     .filter(
       ({ path, target, isWritable }) =>
-        isWritable && databases.includes(path) && !coveredPathsOf(spec.Labels).includes(target),
+        isWritable && databases.includes(path) && !coveredPathsOf(spec).includes(target),
     )
     .map(({ target }) => target);
 }
@@ -81,13 +83,38 @@ export function databasesWithoutJournal(view: View, spec: ServiceSpec): string[]
 export const leftOutOfSpec = (view: View, operation: string, spec: ServiceSpec): string[] =>
   unmanagedMounts(view, spec).map((mount) => leftOutWarning(operation, spec, mount));
 
-/** The mounts that a dump may lack: it stands for the data of one mount, but hardly for that of several. Only a `task` that has run has anonymous volumes. */
-export function undumpedMounts(view: View, spec: ServiceSpec, task: Task): WritableMount[] {
+/** What the spec does not show: backups lack the volumes of other stacks. */
+export function leftOutOfTasks(view: View, service: Service): string[] {
+  const [spec, stack] = [service.Spec!, stackOf(service)];
+  const isLeftOut = ({ NodeID }: Task, { kind, source }: WritableMount) => {
+    const isDirectory = managedDirectoriesOf(view, spec).includes(source);
+    if (stack === '' || (kind !== 'named' && !isDirectory)) return false;
+    const name = isDirectory ? directoryVolumeName(source) : source;
+    const volume = view.volumeOn(NodeID, name);
+    if (!volume?.Owner || volume.Owner.Stack === stack || heirOfVolume(view, volume) === stack) return false;
+    return !backupsOfVolume(view, NodeID, name).some(({ Location }) => Location);
+  };
+  const warnings = [...latestTasksOf(view, service).values()].filter(isDesiredUp).flatMap((task) =>
+    writableMountsOf(view, task)
+      .filter((mount) => isLeftOut(task, mount))
+      .map((mount) => `${leftOutWarning('the backup', spec, mount)} (it does not belong to this stack)`),
+  );
+  return [...new Set(warnings)];
+}
+
+/** A dump stands for the data of one mount, but hardly for that of several. Only a `task` that has run has anonymous volumes. */
+export function dumpWarnings(view: View, spec: ServiceSpec, task = futureTask(spec, 1)): string[] {
   const mounts = writableMountsOf(view, task).filter(
     (one, _, all) =>
       one.kind !== 'anonymous' || !all.some((other) => other !== one && isPathWithin(one.target, other.target)),
   );
-  return mounts.length < 2 ? [] : mounts.filter(({ target }) => !coveredPathsOf(spec.Labels).includes(target));
+  const names = mounts
+    .filter(({ target }) => !coveredPathsOf(spec).includes(target))
+    .map(({ kind, source, target }) => `${kind === 'anonymous' ? 'an anonymous volume' : source} at ${target}`);
+  if (mounts.length < 2 || names.length === 0) return [];
+  return [
+    `the backup of ${spec.Name} has only the output of its command, and leaves out the files of ${joinedNames(names, 'and')}`,
+  ];
 }
 
 export { futureTask };

@@ -9,7 +9,7 @@ import { allowPrivilegedLabel } from '../../../model/service/container-options/n
 import type { LostNode, Node, OperationInit, Recovery } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { creationOfChange } from '../changes/steps.js';
-import { releaseRestoredServices, relocateDirectories } from './holds.js';
+import { relocateDirectories } from './holds.js';
 import { isStillLost, recoveryID, replacementOf, restoreProgress } from './progress.js';
 
 /** On one node: each is a restic with the repository's index in memory. */
@@ -45,8 +45,6 @@ export function nextStep(view: View, recovery: Recovery, now: number, random: Ra
     if (next && running.filter(({ ToNodeID }) => ToNodeID === next.ToNodeID).length < restores_max)
       return [...creationOfChange(view, next), update({ Data: Data.with(at, { ...data, ChangeID: next.ID }) })];
   }
-  const releases = releaseRestoredServices(view, recovery);
-  if (releases.length > 0) return releases;
   const relocations = relocateDirectories(view, recovery);
   if (relocations.length > 0) return relocations;
   const replaced = Nodes.filter(

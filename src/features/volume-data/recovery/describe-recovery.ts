@@ -5,7 +5,6 @@ import type { View } from '../../../store/view.js';
 import { shortSnapshotID } from '../backups/labels.js';
 import { labelledDirectory } from '../mounts/aliased-volumes.js';
 import { nextStep } from './controller.js';
-import { nodeFilesReason } from './holds.js';
 import { awaitsPathReports, missingMountAdvice } from './missing-mounts.js';
 import { restoreProgress } from './progress.js';
 import { heldServiceProblems } from './status.js';
@@ -28,7 +27,7 @@ export function describeRecovery(view: View, recovery: Recovery, now: number, ra
   const IsActive =
     (!IsFinished && (isBusy || nextStep(view, recovery, now, random).length > 0)) ||
     (hasNewMachines && awaitsPathReports(view));
-  const held = heldServiceProblems(view, nodeFilesReason).map(
+  const held = heldServiceProblems(view).map(
     ({ Message, Details, Remedy, Command }) =>
       `${[Message, Details, Remedy].filter(Boolean).join('. ')}\n    ${Command}`,
   );

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
+import { managedDirectoriesOf } from '../../../manager/volumes/host-directories.js';
 import { currentData, writeLocation } from '../../../manager/volumes/replica-data.js';
 import { futureTask } from '../../../manager/volumes/service-data.js';
 import { namedMountsOf } from '../../../manager/volumes/task-volumes.js';
@@ -9,15 +10,14 @@ import { isGlobal } from '../../../model/service/service-mode.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { LostData, OperationInit, Recovery, Service, ServiceSpec, Task } from '../../../model/types.js';
 import { directoryVolumeName } from '../../../model/volume/aliases.js';
-import { cleanPath, isPathWithin } from '../../../model/volume/directories.js';
-import { type HostMount, hostMountsOf, isUnpinned } from '../../../model/volume/host-mounts.js';
+import { cleanPath } from '../../../model/volume/directories.js';
+import { hostMountsOf, isUnpinned } from '../../../model/volume/host-mounts.js';
 import { isReplaceable } from '../../../model/volume/kept-volumes.js';
 import { isExternalVolume } from '../../../model/volume/requests.js';
 import type { View } from '../../../store/view.js';
-import { unplacedPathsOf } from '../backups/host-paths.js';
 import { backupLabels, optedOut } from '../backups/labels.js';
 import { isUnmanagedDirectory, labelledDirectory } from '../mounts/aliased-volumes.js';
-import { leftOutMounts, savedDirectoryNames } from '../mounts/left-out.js';
+import { leftOutMounts } from '../mounts/left-out.js';
 import { contentsOfVolume, writableMountsOf } from '../mounts/writable-mounts.js';
 import { isStillLost, replacementOf } from './progress.js';
 
@@ -32,35 +32,16 @@ export function holdUnsafeServices(view: View, { Data }: Recovery): OperationIni
       ...volumeReasons(view, task, Data),
       ...globalReasons(view, spec, task, Data),
       ...anonymousReasons(view, service),
-      ...(awaitsNodeFiles(view, spec, Data) ? [nodeFilesReason] : []),
     ];
     const Labels = { ...spec.Labels, [recoveryLabels.hold.name]: [...new Set(reasons)].join('; ') };
     return reasons.length === 0 ? [] : updateIfUnchanged('Service', { ...service, Spec: { ...spec, Labels } });
   });
 }
 
-export const nodeFilesReason = 'its files are being restored';
-
-function awaitsNodeFiles(view: View, spec: ServiceSpec, lost: readonly LostData[]): boolean {
-  const paths = lost.filter((data) => data.Snapshot && isStillLost(view, data)).flatMap(({ Volumes }) => Volumes);
-  const restored = paths.flatMap((name) => labelledDirectory(view, name) ?? []);
-  return unplacedPathsOf(view, spec).some((path) => restored.some((one) => isPathWithin(path, one)));
-}
-
-/** Ends the holds that only kept tasks from reading half-restored files. */
-export function releaseRestoredServices(view: View, { Data }: Recovery): OperationInit[] {
-  return [...view.list('Service')].flatMap((service) => {
-    const { [recoveryLabels.hold.name]: hold = '', ...Labels } = service.Spec!.Labels;
-    const reasons = hold.split('; ');
-    if (!reasons.includes(nodeFilesReason) || awaitsNodeFiles(view, service.Spec!, Data)) return [];
-    const others = reasons.filter((one) => one !== nodeFilesReason);
-    if (others.length > 0) Labels[recoveryLabels.hold.name] = others.join('; ');
-    return updateIfUnchanged('Service', { ...service, Spec: { ...service.Spec, Labels } });
-  });
-}
-
 function leftOutReasons(view: View, spec: ServiceSpec, task: Task): string[] {
-  const names = savedDirectoryNames(view, spec).filter((name) => [...view.volumesNamed(name)].length > 0);
+  const names = managedDirectoriesOf(view, spec)
+    .map(directoryVolumeName)
+    .filter((name) => [...view.volumesNamed(name)].length > 0);
   const mayBeEmpty = (target: string) =>
     isGlobal(spec.Mode) || hostMountsOf(task.Spec).some((mount) => mount.target === target && isUnpinned(spec, mount));
   return leftOutMounts(view, task, names).flatMap(({ kind, source, target }) => {
@@ -90,8 +71,6 @@ function globalReasons(view: View, spec: ServiceSpec, task: Task, lost: readonly
   if (!isGlobal(spec.Mode)) return [];
   const unsaved = backupLabels.times.read(spec.Labels) === optedOut ? [] : leftOutMounts(view, task, []);
   const restored = lost.flatMap(({ Snapshot }) => Snapshot?.Volumes ?? []);
-  const isRestoredFirst = ({ path }: HostMount) =>
-    unplacedPathsOf(view, spec).some((one) => isPathWithin(path, one) && restored.includes(directoryVolumeName(one)));
   const reasonFor = (what: string, name: string, target: string) => {
     if (restored.includes(name)) return `${what} must be restored first`;
     return unsaved.some((one) => one.target === target && one.kind !== 'driver') ? `${what} has no backup` : [];
@@ -101,7 +80,7 @@ function globalReasons(view: View, spec: ServiceSpec, task: Task, lost: readonly
       .filter((mount) => !isExternalVolume(mount, spec.Labels))
       .flatMap(({ Source, Target }) => reasonFor(`the volume ${Source}`, Source, cleanPath(Target))),
     ...hostMountsOf(task.Spec)
-      .filter((mount) => !isUnpinned(spec, mount) && !isRestoredFirst(mount))
+      .filter((mount) => !isUnpinned(spec, mount))
       .flatMap(({ path, target }) => reasonFor(`the host path ${path}`, directoryVolumeName(path), target)),
   ];
 }

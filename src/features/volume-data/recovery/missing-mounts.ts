@@ -8,7 +8,6 @@ import { isPathWithin } from '../../../model/volume/directories.js';
 import { type HostMount, hostMountsOf, isUnpinned } from '../../../model/volume/host-mounts.js';
 import { isExternalVolume } from '../../../model/volume/requests.js';
 import type { View } from '../../../store/view.js';
-import { labelledDirectory } from '../mounts/aliased-volumes.js';
 import { isStillLost } from './progress.js';
 
 // What tasks mount that is in no backup, and for which no service is held: placement waits until a node has it.
@@ -48,9 +47,6 @@ export function awaitsPathReports(view: View): boolean {
 /** One step for each host path and external volume that tasks wait for. */
 export function missingMountAdvice(view: View, recovery: Recovery): string[] {
   const data = recovery.Data.filter((one) => isStillLost(view, one)).flatMap(({ Volumes }) => Volumes);
-  const restored = recovery.Data.flatMap(({ Snapshot }) => Snapshot?.Volumes ?? []).flatMap(
-    (name) => labelledDirectory(view, name) ?? [],
-  );
   const current = [...currentData(view).values()];
   return wantedSpecs(view).flatMap((spec) => {
     const allowed = nodesSatisfying(readyNodes(view), spec.TaskTemplate);
@@ -60,7 +56,6 @@ export function missingMountAdvice(view: View, recovery: Recovery): string[] {
     const nodes = homes.length > 0 ? homes : allowed;
     const where = nodes.length > 0 ? abbreviatedNodeList(nodes) : 'the new machine';
     const paths = providedPaths(view, spec)
-      .filter((path) => !restored.some((one) => isPathWithin(path, one)))
       .filter((path) => !nodes.some(({ ID }) => hasContent(hostPathOn(view, ID, path))))
       .map(
         (path) =>

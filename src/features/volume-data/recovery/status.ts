@@ -36,11 +36,10 @@ function* recoveryProblems(view: View): Iterable<Problem> {
   });
 }
 
-/** `ignored`: a hold that needs no attention. */
-export function heldServiceProblems(view: View, ignored?: string): Problem[] {
+export function heldServiceProblems(view: View): Problem[] {
   const { hold } = recoveryLabels;
   return [...view.list('Service')]
-    .filter(({ Spec }) => hold.read(Spec?.Labels) && hold.read(Spec?.Labels) !== ignored)
+    .filter(({ Spec }) => hold.read(Spec?.Labels))
     .map((service) =>
       serviceProblem('recovery-hold', service, {
         Severity: 'error',

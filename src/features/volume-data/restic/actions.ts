@@ -35,15 +35,13 @@ export async function backUp(context: WorkContext): Promise<void> {
     mayCreate: !ExpectsRepository && !use.access.IsWorkerKey,
   });
   const isDump = Command.length > 0;
-  const volumes = await selectVolumes(context, use);
-  const staged = work.CopyID === '' ? [] : stagedVolumes(volumes, order.Direct, order.Excluded);
-  const time_ms = staged.length === 0 ? context.clock.now() : await stage(context, staged);
+  const time_ms = work.CopyID === '' ? context.clock.now() : await stage(context);
   report({ Step: 'saving', DoneBytes: 0 });
   const secrets = isDump ? [...context.secretsOf(TaskID), ...secretsWithin(Command.join(' '))] : [];
   const source = isDump
     ? { taskID: TaskID, command: Command, stopsOnAbort: order.StopsCommand, secrets }
     : { copyID: work.CopyID };
-  const subject = { Series, Volumes: volumes, IsDump: isDump, Stack: work.Stack };
+  const subject = { Series, Volumes: volumeNamesOf(work), IsDump: isDump, Stack: work.Stack };
   const restored = earlier.find(({ ID, IsDump }) => ID === order.RestoredSnapshotID && IsDump === isDump);
   const good = earlier.filter((one) => isGood(one) && isAlternative(one, subject)).slice(-listedSnapshots_max);
   // A snapshot may have unmasked errors, which must still equal the masked ones. `findSuspicion` runs where the task's secrets must not go.
@@ -55,7 +53,7 @@ export async function backUp(context: WorkContext): Promise<void> {
     series: Series,
     stack: work.Stack,
     time_ms,
-    volumes,
+    volumes: volumeNamesOf(work),
     source,
     histories: order.Histories,
     ...(order.IsByStackToken && { isByStackToken: true }),
@@ -76,21 +74,6 @@ export async function backUp(context: WorkContext): Promise<void> {
   await applyRetention(context, removable, snapshot).catch((error) => {
     report({ Warning: `older backups were not removed: ${messageOf(error)}` });
   });
-}
-
-/** A path that is too large must not keep the other volumes from being saved. */
-async function selectVolumes({ machine, work, report }: WorkContext, use: RepositoryUse): Promise<string[]> {
-  const { Excluded: excluded, Unasked: unasked } = work.Backup!;
-  // The name of a dump or of the cluster state has no volume, and so no driver.
-  const volumes = work.Volumes.filter(({ Name, Driver }) => Driver && !excluded.includes(Name)).map(({ Name }) => Name);
-  const findings = await machine.backups.inspectSources(use, { volumes, excluded, unasked });
-  report(findings);
-  const selected = volumeNamesOf(work).filter((name) => !findings.Omitted.includes(name));
-  if (selected.length > 0 || findings.Omitted.length === 0) return selected;
-  throw new ShoalError(
-    'failed-precondition',
-    `${findings.Omitted.join(', ')} is too large to include unasked; see "shoal status"`,
-  );
 }
 
 async function applyRetention(
@@ -207,13 +190,14 @@ export function addWorkerKey(context: WorkContext): Promise<void> {
 }
 
 /** Fills the work's copy, on this node, with a state that the volumes had at one moment, and resolves with that moment. */
-async function stage(context: WorkContext, volumes: string[]): Promise<number> {
+async function stage(context: WorkContext): Promise<number> {
   const { machine, work, signal, report, clock } = context;
   report({ Step: 'staging' });
   // A work that begins again may find its copy committed, and so closed to transfers.
   await machine.remove(work.CopyID);
   const peer = { nodeID: work.NodeID, address: '', name: 'this node' };
-  const excluded = work.Backup!.Excluded;
+  const { Direct, Excluded: excluded } = work.Backup!;
+  const volumes = stagedVolumes(volumeNamesOf(work), Direct, excluded);
   let measured = { largest: 0, withMostFiles: 0 };
   const request = { workID: work.ID, copyID: work.CopyID, volumes, excluded, peer, rate: work.Rate };
   const transfer = await machine.send({ ...request, onMeasured: (found) => (measured = found) }, signal);

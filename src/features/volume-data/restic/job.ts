@@ -55,7 +55,6 @@ export type JobTask =
   | { is: 'prepare'; mayCreate: boolean; passwords: string[] }
   | { is: 'keys'; mayCreate: boolean; passwords: string[]; change: KeyChange['change'] }
   | ({ is: 'save'; isDump: boolean; live: LiveVolumes } & Omit<SaveRequest, 'source'>)
-  | { is: 'inspect'; live: LiveVolumes; unasked: readonly string[]; bytes_max: number; comparesDisks: boolean }
   | { is: 'forget'; snapshotIDs: readonly string[] }
   | { is: 'list' }
   | { is: 'read'; snapshotID: string; name: string }

@@ -10,7 +10,6 @@ import type {
   VolumeDescription,
 } from '../../../model/types.js';
 import { copyVolumeName, copyVolumeNames } from '../../../model/volume/copies.js';
-import { cleanPath, isPathWithin } from '../../../model/volume/directories.js';
 import type { EngineAccess } from '../../../worker/engine/engine-requests.js';
 import type { ProgramContainers } from '../../../worker/helper-containers/program-containers.js';
 import { ToolImages } from '../../../worker/helper-containers/tool-images.js';
@@ -27,12 +26,10 @@ import type {
   RepositoryUse,
   SaveRequest,
   SnapshotRestore,
-  SourceFindings,
-  SourceInspection,
 } from '../machine/backup-machine.js';
 import { receiverCapabilities } from '../machine/copier-capabilities.js';
 import { type CopyVolumes, volumeMount } from '../machine/copy-volumes.js';
-import { stagedVolumes, unasked_bytes_max } from '../machine/volume-paths.js';
+import { stagedVolumes } from '../machine/volume-paths.js';
 import { readCommandOutput } from './command-output.js';
 import { kindOf, readCredentials } from './credentials.js';
 import type { LiveVolumes } from './job.js';
@@ -84,18 +81,6 @@ export class ResticMachine implements BackupMachine {
 
   prepare(use: RepositoryUse, { series, mayCreate }: { series: string; mayCreate: boolean }) {
     return this.#run(use, { task: { is: 'prepare', mayCreate, passwords: otherPasswordsOf(use) }, subject: series });
-  }
-
-  async inspectSources(use: RepositoryUse, { volumes, excluded, unasked }: SourceInspection): Promise<SourceFindings> {
-    const findings: SourceFindings = { Omitted: [] };
-    const comparesDisks = kindOf(use.location) === 'folder' && !isOffsite(use.location);
-    if (!comparesDisks && unasked.length === 0) return findings;
-    await this.parts.requireSources?.(volumes, use.workID);
-    const live = this.#selections(volumes, excluded);
-    const task = { is: 'inspect', live, unasked, bytes_max: unasked_bytes_max, comparesDisks } as const;
-    const onFinding = (finding: BackupFinding) => Object.assign(findings, finding);
-    await this.#run({ ...use, onFinding }, { task, subject: use.workID, capabilities: ['DAC_OVERRIDE'] });
-    return findings;
   }
 
   async save(use: RepositoryUse, { source, ...request }: SaveRequest): Promise<BackupSnapshot> {
@@ -261,8 +246,8 @@ export class ResticMachine implements BackupMachine {
       ...this.parts.volumes.mountOf(one, folderInSnapshot(one)),
       ReadOnly,
     }));
-    // restic enters no volume that is excluded as a whole, or only inspected.
-    const guarded = Object.keys(live).filter((one) => task.is !== 'inspect' && live[one]!.included?.length !== 0);
+    // restic enters no volume that is excluded as a whole.
+    const guarded = Object.keys(live).filter((one) => live[one]!.included?.length !== 0);
     return containers.start({
       name,
       program: 'volume-restic',
@@ -323,12 +308,6 @@ export class ResticMachine implements BackupMachine {
     if (signal.aborted) onAbort();
     return Promise.race([work, cancelled]).finally(() => signal.removeEventListener('abort', onAbort));
   }
-}
-
-/** Whether the node's owner says that the directory outlasts its disk, as the machine's temporary directory does for the hosts of a lab. */
-function isOffsite(location: string): boolean {
-  const directory = process.env.SHOAL_OFFSITE_DIRECTORY;
-  return Boolean(directory) && isPathWithin(location, cleanPath(directory!));
 }
 
 const otherPasswordsOf = ({ access }: RepositoryUse): string[] =>

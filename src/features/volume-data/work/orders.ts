@@ -41,9 +41,8 @@ function bounded(status: VolumeWorkStatus): VolumeWorkStatus {
   };
   const Expired = status.Expired.slice(0, snapshots_max);
   const findings = { Damage: truncate(status.Damage), Output: status.Output.slice(-output_max) };
-  const Omitted = status.Omitted.slice(0, snapshots_max).map((name) => truncate(name));
   const Files = status.Files.slice(0, listedFiles_max);
-  return { ...status, ...texts, ...findings, Snapshots: Snapshots.slice(-snapshots_max), Expired, Files, Omitted };
+  return { ...status, ...texts, ...findings, Snapshots: Snapshots.slice(-snapshots_max), Expired, Files };
 }
 
 /** Tells nodes their work with volumes, and stores what they report of it, on any manager. */

@@ -6,7 +6,6 @@ import type {
   RepositoryUse,
   SaveRequest,
   SnapshotRestore,
-  SourceFindings,
 } from '../../../../src/features/volume-data/machine/backup-machine.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import { ShoalError } from '../../../../src/model/errors.js';
@@ -23,11 +22,6 @@ export class SimulatedBackupMachine implements BackupMachine {
 
   prepare(use: RepositoryUse, { mayCreate }: { mayCreate: boolean }): Promise<BackupSnapshot[]> {
     return this.inRepository(use, ({ snapshots }) => snapshots.map(({ description }) => description), mayCreate);
-  }
-
-  /** Its volumes are small, and its repository is outside the cluster. */
-  async inspectSources(): Promise<SourceFindings> {
-    return { Omitted: [] };
   }
 
   save(use: RepositoryUse, request: SaveRequest): Promise<BackupSnapshot> {

@@ -56,7 +56,7 @@ describe('retention of backups', () => {
       (fields: object) => Object.assign(status, fields),
     ];
     await backUp({
-      machine: { backups: { inspectSources: async () => ({ Omitted: [] }), ...backups } },
+      machine: { backups },
       order,
       work: order.Work,
       clock,

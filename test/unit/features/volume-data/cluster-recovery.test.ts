@@ -281,14 +281,17 @@ describe('the restore of a cluster from its repository', () => {
     }
   });
 
-  it('restores the volume of a service whose snapshot lacks its directory, and starts it there once it is released', async () => {
+  it('restores the volume of a service whose directory has no backup, and starts it there once it is released', async () => {
     cluster.create('db', 1, mounting([volumeMount('db'), { Type: 'bind', Source: '/srv/media', Target: '/media' }]));
     cluster.settleNow();
     cluster.apply(new MountController().plan(cluster.store, cluster.now, cluster.random).transactions[0]!);
     cluster.save('db.1');
     await cluster.recover();
     cluster.finishWork();
-    assert.match(cluster.info.Remaining.join(), /^db is held: its snapshot lacks .srv.media. It will run on new1/);
+    assert.match(
+      cluster.info.Remaining.join(),
+      /^db is held: the host path .srv.media has no backup. It will run on new1/,
+    );
     assert.deepEqual(cluster.placesOf('db'), ['']);
     cluster.update('db', (spec) => (spec.Labels = { 'shoal.recovery.hold': 'off' }));
     cluster.settleNow();

@@ -11,14 +11,12 @@ import { complete } from '../../../../src/model/encoding/codec.js';
 import type { BackupSnapshot, VolumeWorkInit } from '../../../../src/model/types.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
 
-const inspectSources = async () => ({ Omitted: [] });
-
 async function statusAfter(init: VolumeWorkInit, backups: Partial<BackupMachine>, more = {}) {
   const order = complete('VolumeOrder', { Work: { Repository: { Location: '/backups' }, ...init }, Access: {} });
   const status = complete('VolumeWorkStatus', {});
   const report = (fields: object) => Object.assign(status, fields);
   const context = {
-    machine: { backups: { inspectSources, ...backups } },
+    machine: { backups },
     order,
     work: order.Work,
     clock: new ManualClock(),
@@ -64,19 +62,6 @@ describe('work with backups on a node', () => {
     for (const [at, init] of inits.entries()) assert.deepEqual((await listed(init)).Snapshots, [snapshots[at]]);
   });
 
-  it('saves the other volumes if a host path is too large, and fails if there are none', async () => {
-    const backups: Partial<BackupMachine> = {
-      prepare,
-      inspectSources: async () => ({ Omitted: ['media'] }),
-      save: async (_, { volumes }) => ({ ...snapshots[4]!, Volumes: [...volumes] }),
-    };
-    const backUp = (...names: string[]) =>
-      statusAfter({ Action: 'backup', Backup: {}, Volumes: names.map((Name) => ({ Name })) }, backups);
-    const { Snapshots, Omitted } = await backUp('db', 'media');
-    assert.deepEqual([Snapshots[0]!.Volumes, Omitted], [['db'], ['media']]);
-    await assert.rejects(backUp('media'), /media is too large/);
-  });
-
   it('leaves a backup good, with a warning, if older ones cannot be removed', async () => {
     const forget = () => Promise.reject(new Error('append only'));
     const [save, list] = [async () => snapshots[4]!, async () => [snapshots[3]!]];
@@ -113,7 +98,7 @@ describe('work with backups on a node', () => {
     };
     const transfer = { pass, async commit() {}, async close() {} };
     const machine = {
-      backups: { prepare, inspectSources, save: async () => snapshots[4]! },
+      backups: { prepare, save: async () => snapshots[4]! },
       async remove() {},
       send: async () => transfer,
       users: async () => [{ isRunning: true }],

@@ -80,34 +80,18 @@ export const volumeBackup = withPathOperands({
     lines.message(backupSuccessText(backup));
     if (backup.IsRepositoryDamaged)
       context.err.write('Warning: the repository is damaged, so retention is stopped; see "shoal status"\n');
-    const defects = [...gapTexts(backup), ...ownDiskTexts([backup])];
-    if (!Suspicion && defects.length === 0) return;
-    if (!Suspicion) throw new CliError(defects.join('\n'));
+    if (!Suspicion) return;
     const options = [...repositoryFlags, nodeFlag, commandFlag, keepFlag].flatMap((flag) =>
       values.get(flag) ? `--${flag.name} ${quoteShellWord(values.get(flag)!)}` : [],
     );
     const operand = shownVolumes({ ...backup, Volumes: [volume] }).map(quotePath);
     const accept = ['shoal volume backup --accept', ...options, ...(Files ? ['--files'] : []), ...operand].join(' ');
-    defects.push(
-      `The snapshot looks wrong: ${oneLine(Suspicion)}`,
-      `Retention is stopped. If data is lost, restore it. Accept the backup only if the data is correct: ${accept}`,
+    context.err.write(`Warning: the snapshot looks wrong: ${oneLine(Suspicion)}\n`);
+    context.err.write(
+      `Retention is stopped. If data is lost, restore it. Accept the backup only if the data is correct: ${accept}\n`,
     );
-    throw new CliError(defects.join('\n'));
   },
 });
-
-export const gapTexts = ({ Gaps = [] }: Pick<Backup, 'Gaps'>): string[] =>
-  Gaps.map((gap) => `Incomplete: ${gap}. To include or exclude it, see "shoal status".`);
-
-export function ownDiskTexts(backups: readonly Backup[]): string[] {
-  const texts = backups
-    .filter(({ Last }) => Last?.IsOnOwnDisk)
-    .map(
-      ({ Repository, Node }) =>
-        `The repository ${Repository} is on the same disk of ${Node} as the data, and would be lost with it. Back up to S3, SFTP or another disk.`,
-    );
-  return [...new Set(texts)];
-}
 
 const pathOf = ({ ID = '' }: Backup, action?: string) => objectPath('shoal/volume-backups', ID, action);
 const volumesOf = ({ Volumes = [], ID = '' }: Backup) => joinedNames(Volumes, 'and') || ID;
@@ -186,7 +170,5 @@ export function backupSuccessText(backup: Backup): string {
       ? `\nRemoved snapshot ${snapshotTitle(one)}.`
       : `\nSnapshot ${snapshotTitle(one)} will be removed later.`,
   );
-  const omitted = shownVolumes({ ...backup, Volumes: backup.Last?.Omitted ?? [] });
-  const saved = volumesOf({ ...backup, Volumes: backup.Volumes?.filter((name) => !omitted.includes(name)) ?? [] });
-  return `${outcome} ${saved}: snapshot ${shortSnapshotID(SnapshotID)}, ${size}${mode}${pause}.${removals.join('')}`;
+  return `${outcome} ${volumesOf(backup)}: snapshot ${shortSnapshotID(SnapshotID)}, ${size}${mode}${pause}.${removals.join('')}`;
 }

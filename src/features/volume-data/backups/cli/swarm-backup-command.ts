@@ -4,7 +4,7 @@ import { createProgressLines, silentLines } from '../../../../cli/base/output/pr
 import { printWarnings } from '../../../../cli/base/output/warnings.js';
 import { backUpToFile, passphraseFlag } from '../../../../cli/swarm/backup.js';
 import { stateName } from '../state-snapshots.js';
-import { type Backup, backupFailureText, backupSuccessText, follow, gapTexts, ownDiskTexts } from './backup-command.js';
+import { type Backup, backupFailureText, backupSuccessText, follow } from './backup-command.js';
 
 export const swarmBackup: CommandSpec = {
   usage: '[OPTIONS] [FILE]',
@@ -22,10 +22,7 @@ export const swarmBackup: CommandSpec = {
     for (const backup of ended)
       lines.message(backup.Last?.State === 'done' ? backupSuccessText(backup) : backupFailureText(backup));
     printWarnings(context, { Warnings: ended.flatMap(({ Last }) => Last?.ImageError || []) });
-    const list = await context.client.get<Pick<Backup, 'Gaps'>>('/shoal/volume-backups');
-    const defects = [...gapTexts(list), ...ownDiskTexts(ended)];
     if (ended.some(({ Last }) => Last?.ImageError || Last?.Error || Last?.Suspicion))
-      defects.push('Some backups failed or are suspect: see "shoal status".');
-    if (defects.length > 0) throw new CliError(defects.join('\n'));
+      throw new CliError('Some backups failed or are suspect: see "shoal status".');
   },
 };

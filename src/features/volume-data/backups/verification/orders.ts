@@ -15,7 +15,6 @@ import type {
 import type { View } from '../../../../store/view.js';
 import { expandContainer } from '../../../../template/index.js';
 import { mountTargetsOf } from '../../mounts/mount-targets.js';
-import { isNodeFiles } from '../node-files.js';
 import { verificationLabels } from './labels.js';
 
 /** So many checks together read all of a repository's data. */
@@ -36,11 +35,9 @@ export function orderOf(view: View, check: BackupCheck, run: BackupCheckRun): Vo
   const service = view.byName('Service', record.ServiceName);
   // A test without the command that has failed would pass.
   const failed = service && check.Failure ? check.Last?.Command : [];
-  // A command expects the data of a replica.
-  const commands = isNodeFiles(record)
-    ? []
-    : [run.Command, verificationLabels.command.read(service?.Spec?.Labels), failed];
-  const words = commands.find((one) => one?.length);
+  const words = [run.Command, verificationLabels.command.read(service?.Spec?.Labels), failed].find(
+    (one) => one?.length,
+  );
   if (words && (!service || stackOf(service) !== record.Stack))
     throw new ShoalError('failed-precondition', 'no service has these volumes, so there is no image for the command');
   const Command = words ? commandOf(view, service!, record, words) : null;

@@ -9,7 +9,6 @@ import { cacheDirectoryOf, trimCaches } from './cache.js';
 import { checkOrRepair, dropLostPacks } from './check-job.js';
 import { listSnapshotFiles } from './files-job.js';
 import { restoreInPlace } from './in-place-job.js';
-import { inspectSources } from './inspect-job.js';
 import { changeKeys } from './keys-job.js';
 import { guardMounts } from './link-guard.js';
 import { forget, list, prepare, readDump, requireRepository } from './repository-jobs.js';
@@ -37,7 +36,6 @@ async function work(restic: Restic, { task }: Job, onDump: DumpInput): Promise<v
     await requireRepository(restic, task.mayCreate);
     await changeKeys(restic, task.change, task.passwords);
   } else if (task.is === 'save') await save(restic, task, onDump);
-  else if (task.is === 'inspect') report({ is: 'finding', finding: inspectSources(task) });
   else if (task.is === 'forget') await forget(restic, task);
   else if (task.is === 'read') await readDump(restic, task);
   else if (task.is === 'list') await list(restic);
