@@ -1,7 +1,7 @@
 // With the defaults of 0.3, the owner's rules in DOCKER-USER match the ports of containers, and a change silently opens what they protect. No manager
 // can see those rules. So a node of 0.5.0 keeps that behaviour until it is upgraded, and is then checked itself (check/own-rules.ts).
 import { updateIfUnchanged } from '../manager/replicated-store/optimistic-updates.js';
-import { newestLevel, previousLevel, supportedLevelOf } from '../model/feature-level.js';
+import { newestLevel, shoalVersionOf, supportedLevelOf } from '../model/feature-level.js';
 import type { Cluster, TransactionInit } from '../model/types.js';
 import type { View } from '../store/view.js';
 
@@ -9,7 +9,7 @@ export const previousNodesMatchTaskPort = (cluster: Cluster | undefined): boolea
   cluster?.Defaults?.Kept.some(({ Name, Value }) => Name === 'firewall-match' && Value === 'task-port') ?? false;
 
 export const hasPreviousNodes = (view: View): boolean =>
-  [...view.list('Node')].some((node) => supportedLevelOf(node) === previousLevel);
+  [...view.list('Node')].some((node) => shoalVersionOf(node) !== '' && supportedLevelOf(node) < newestLevel);
 
 /** At the newest level, drops the kept value once the last such node is upgraded or removed. `Time`: RFC 3339. */
 export function forgetTaskPortMatch(view: View, Time: string): TransactionInit[] {

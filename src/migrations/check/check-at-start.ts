@@ -1,9 +1,10 @@
 // A daemon may have replaced an earlier one without `shoal upgrade`: in a new container, or at a reboot. Or it may join a cluster of 0.5.0.
+import { writeFile } from 'node:fs/promises';
 import { tryRun } from '../../lab/run.js';
 import { buildLabels, previousLevel } from '../../model/feature-level.js';
 import type { PendingRulesCheck } from '../../worker/worker-options.js';
 import type { RunOnNode } from './inspect-nodes.js';
-import { findRulesAtRisk, isMember, markRulesChecked } from './own-rules.js';
+import { findRulesAtRisk, isMember, markRulesChecked, refusedFile } from './own-rules.js';
 
 /**
  * Throws `failed-precondition` if this version would open a port that the node's own rules protect, and `refused` does once a manager has said so.
@@ -31,9 +32,13 @@ export async function checkRulesAtStart(
       if (state !== 'pending') return state === 'passed';
       if (Peers.some((peer) => !peer.FirewallMatchesPublishedPort)) {
         state = 'refused';
-        reject(risk.refusal);
+        // Otherwise each restart by systemd would bring the node back as ready for a moment.
+        void writeFile(refusedFile(stateDirectory), '', { mode: 0o600 })
+          .catch(() => {})
+          .then(() => reject(risk.refusal));
         return false;
       }
+      if (Peers.length === 0 && !wasMember) return true; // managers of 0.5.0 send peers only once there is a route
       state = 'passed';
       void markRulesChecked(stateDirectory);
       onPassed();

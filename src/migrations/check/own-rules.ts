@@ -1,7 +1,7 @@
 // A node's own rules in DOCKER-USER, which a cluster with the defaults of 0.3 has matched against the ports of containers. The check on the first
 // manager covers all nodes, but it can be forced or bypassed. So each node is also checked when it changes its version, and only a file overrides that.
 import { existsSync } from 'node:fs';
-import { writeFile } from 'node:fs/promises';
+import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { tryRun } from '../../lab/run.js';
 import { ShoalError } from '../../model/errors.js';
@@ -10,16 +10,18 @@ import { obstacle, removeRules, rewriteRules } from './check-settings.js';
 import { listTables, type RunOnNode, readOwnRules } from './inspect-nodes.js';
 
 const checkedFile = (stateDirectory: string): string => join(stateDirectory, 'firewall-checked');
+export const refusedFile = (stateDirectory: string): string => join(stateDirectory, 'firewall-refused');
 export const isMember = (stateDirectory: string): boolean => existsSync(join(stateDirectory, 'node.json'));
 
 /** Ends the checks of this node. A full disk must not stop its daemon, or its upgrade. */
 export async function markRulesChecked(stateDirectory: string): Promise<void> {
   await writeFile(checkedFile(stateDirectory), '', { mode: 0o600, flag: 'wx' }).catch(() => {});
+  await rm(refusedFile(stateDirectory)).catch(() => {});
 }
 
 export interface RulesAtRisk {
   refusal: ShoalError;
-  /** False: the node has no nftables table of Shoal, which would show what the rules match. */
+  /** False: neither Shoal's nftables table nor a manager has shown what the rules match. */
   isCertain: boolean;
 }
 
@@ -40,7 +42,8 @@ export async function findRulesAtRisk(stateDirectory: string, runOnNode: RunOnNo
     `$ touch ${quoteShellWord(checkedFile(stateDirectory))}`,
     `Then repeat the upgrade, or start the daemon. ${removeRules}`,
   );
-  return { refusal: new ShoalError('failed-precondition', message), isCertain: tables !== '' };
+  const isCertain = tables !== '' || existsSync(refusedFile(stateDirectory));
+  return { refusal: new ShoalError('failed-precondition', message), isCertain };
 }
 
 /** Before this version replaces a running daemon, which serves on after a refusal. Throws `failed-precondition` if that could open a port. */

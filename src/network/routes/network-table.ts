@@ -127,6 +127,11 @@ export class NetworkTable implements NetworkTopology {
     return this.serviceTable.takeChanges();
   }
 
+  /** An upgraded node asks its peer entry what its firewall rules have matched, even without services. */
+  get hasFormerFirewallMatch(): boolean {
+    return previousNodesMatchTaskPort(this.view.cluster());
+  }
+
   private setPeer(id: string, node: Node | undefined, changes: NetworkChanges): void {
     put(this.peers, id, node && peerOf(node, this.view.cluster()), changes.peers);
     this.hasUsedEncryption ||= Boolean(this.view.cluster()?.NodeEncryption);

@@ -60,6 +60,12 @@ describe("the check of a node's own firewall rules", () => {
         const pending = (await checkRulesAtStart(directory, node('', own)))!;
         for (const matches of [undefined, true]) assert.ok(!pending.admits(routes(matches), assert.fail));
         await assert.rejects(pending.refused, /--dport 80/);
+        writeFileSync(join(directory, 'node.json'), '{}');
+        await assert.rejects(
+          checkRulesAtStart(directory, node('', own)),
+          /--dport 80/,
+          'the next start refuses at once',
+        );
       });
   });
 });

@@ -32,7 +32,8 @@ export class RoutePublisher {
    * message to every other one, and an answer.
    */
   private get needsPeers(): boolean {
-    return this.routes.size > 0 || this.networks.networks.size > 0 || this.networks.hasUsedEncryption;
+    const { networks, hasUsedEncryption, hasFormerFirewallMatch } = this.networks;
+    return this.routes.size > 0 || networks.size > 0 || hasUsedEncryption || hasFormerFirewallMatch;
   }
 
   /** The entries of each node's tables. */
