@@ -204,6 +204,8 @@ export interface Container extends ContainerSummary {
   /** As configured when the container was created. */
   stopGrace_ms: number;
   bindings: readonly PortBinding[];
+  /** The host's addresses that its ports were created with, by `80/tcp`. Unlike `bindings`, also while it is stopped. */
+  requestedAddresses?: ReadonlyMap<string, ReadonlySet<string>>;
   healthCheck?: HealthCheck | undefined;
   /** The engine removes the container once it has ended. */
   autoRemove: boolean;
@@ -240,4 +242,13 @@ export interface ContainerEnd {
 export interface LogConfig {
   Type: string;
   Config: Record<string, string>;
+}
+
+/** `bindings`: HostConfig.PortBindings. */
+export function hostAddressesIn(
+  bindings: Readonly<Record<string, readonly { HostIp?: string | undefined }[] | null>>,
+): Map<string, Set<string>> {
+  return new Map(
+    Object.entries(bindings).map(([port, hosts]) => [port, new Set(hosts?.map(({ HostIp }) => HostIp ?? ''))]),
+  );
 }

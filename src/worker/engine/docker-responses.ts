@@ -12,6 +12,7 @@ import type {
   ListedContainer,
   PortBinding,
 } from './container.js';
+import { hostAddressesIn } from './container.js';
 import { healthCheckOf, healthOf } from './container-health.js';
 import type { EngineInfo } from './engine.js';
 
@@ -150,6 +151,9 @@ export function parseContainer(answer: Docker.ContainerInspectInfo): Container {
     },
     ...(answer.HostsPath && { hostsPath: answer.HostsPath }),
     bindings: bindingsOf(answer.NetworkSettings?.Ports ?? {}),
+    ...(Object.keys(answer.HostConfig?.PortBindings ?? {}).length > 0 && {
+      requestedAddresses: hostAddressesIn(answer.HostConfig?.PortBindings),
+    }),
     address: addressIn(answer.NetworkSettings?.Networks ?? {}),
     networks: networksIn(answer.NetworkSettings?.Networks ?? {}),
   };

@@ -4,7 +4,7 @@ import { containerName } from '../../model/task/task-names.js';
 import type { Task } from '../../model/types.js';
 import { lackingHttpPorts } from '../container/http-ports.js';
 import { labelNames } from '../container/labels.js';
-import type { Container, ContainerConfig } from '../engine/container.js';
+import { type Container, type ContainerConfig, hostAddressesIn } from '../engine/container.js';
 import type { AttachedNetwork } from '../networks/node-networks.js';
 import type { TaskContext } from './task-context.js';
 
@@ -35,12 +35,19 @@ export class ContainerReuse {
     return undefined;
   }
 
-  /** Whether the container has the volumes and ports of one that is created from `config`. Both can change without the spec. */
-  suits(container: Container, task: Task, { HostConfig: { Mounts = [] } }: ContainerConfig): boolean {
+  /** Whether the container has the volumes, ports and addresses of one that is created from `config`. They can change without the spec. */
+  suits(
+    container: Container,
+    task: Task,
+    { HostConfig: { Mounts = [], PortBindings = {} } }: ContainerConfig,
+  ): boolean {
     const { node, filtersByNftables } = this.context;
     const volumes = Mounts.flatMap(({ Type, Source }) => (Type === 'volume' && Source) || []);
     const onceStarted = { ...container, address: container.networks.length > 0 ? 'pending' : '' };
+    const hasAddresses = ([port, wanted]: [string, Set<string>]) =>
+      container.requestedAddresses?.get(port)?.isSubsetOf(wanted) ?? true;
     return (
+      hostAddressesIn(PortBindings).entries().every(hasAddresses) &&
       volumes.every((name) => container.volumeNames?.includes(name)) &&
       lackingHttpPorts(task, onceStarted, node, filtersByNftables()).length === 0
     );

@@ -94,7 +94,7 @@ export function placeTasks(context: ReconcileContext, reconcilers: readonly Serv
         : overlapReason(context.view, { ...task, NodeID: place.nodeID }, runningTask) ||
           (place.stopFirst?.text ?? (unplacedTask.former === runningTask ? 'it may reuse its container' : ''));
     const status = assignedStatus(context, reconciler.updatePolicy.startFirst ? stopFirstReason : '');
-    const ReusedContainerID = reusedContainer(unplacedTask.former, place.nodeID, unplacedTask.namespaceTask);
+    const ReusedContainerID = reusedContainer(unplacedTask.former, place, unplacedTask.namespaceTask);
     const ExpectedVolumes = volumes.expectedVolumes(reconciler, task, place.nodeID);
     const isRecoverable = (name: string) => mustNotStartEmpty(context.view, context.view.volumeOn(place.nodeID, name));
     const kept = volumes.keptVolumes(task, place.nodeID);

@@ -1,6 +1,7 @@
+import { isDeepStrictEqual } from 'node:util';
 import { factsOf, hasReason } from '../../../model/reasons/reasons.js';
 import { containerName } from '../../../model/task/task-names.js';
-import type { Task } from '../../../model/types.js';
+import type { GenericResource, Task } from '../../../model/types.js';
 import { hasRun } from '../../volumes/replica-data.js';
 import { hasLostNamespaces } from '../placement/shared-namespaces.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
@@ -43,19 +44,23 @@ export function nodeOfRestart(slot: Slot, former: Task | undefined, isAvoided: (
   return isNodeAtFault && isAvoided(former.NodeID) ? undefined : former.NodeID;
 }
 
-/** For Task.ReusedContainerID. A container is bound to the one whose namespaces it was created with. */
+/** For Task.ReusedContainerID. A container is bound to the devices, and to the container whose namespaces, it was created with. */
 export function reusedContainer(
   former: Task | undefined,
-  nodeID: string,
+  { nodeID, generic }: { nodeID: string; generic: readonly GenericResource[] },
   joined: Task | undefined,
 ): string | undefined {
-  if (former?.NodeID !== nodeID) return undefined;
+  if (former?.NodeID !== nodeID || !isDeepStrictEqual(devicesIn(former.AssignedGenericResources), devicesIn(generic)))
+    return undefined;
   const joinsTheSame =
     joined === undefined ||
     former.NamespaceContainer === containerName(joined) ||
     joined.ReusedContainerID === containerOf(joined);
   return joinsTheSame ? containerOf(former) : undefined;
 }
+
+const devicesIn = (resources: readonly GenericResource[]): Set<string> =>
+  new Set(resources.flatMap(({ NamedResourceSpec: named }) => (named ? `${named.Kind}=${named.Value}` : [])));
 
 function hasStarted(task: Task): boolean {
   const { Status } = task;

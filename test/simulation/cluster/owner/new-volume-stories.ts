@@ -33,12 +33,12 @@ class NewVolumeScenario extends DataScenario {
     await this.pass(list_ms / 2);
     await this.deploy({});
     await this.pass(60_000, () => [...this.view.list('Task')].some(hasRun));
-    const [first, volume, data] = [this.#container, this.#volume, { database: 'db', writes: 1 }];
+    const [first, volume, data] = [this.#container.name, this.#volume, { database: 'db', writes: 1 }];
     disk.write(volume, data);
     await act();
     await this.pass(60_000);
     assert.ok(engine.volumes.all.has(volume), 'the volume was deleted');
-    assert.notEqual(this.#container, first);
+    assert.notEqual(this.#container.name, first, 'the first task still runs');
     assert.deepEqual(disk.read(this.#volume), data, 'the next task lacks the data');
   }
 

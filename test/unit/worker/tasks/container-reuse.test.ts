@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { ShoalError } from '../../../../src/model/errors.js';
 import { containerName } from '../../../../src/model/task/task-names.js';
 import type { ContainerSpecInit, TaskInit } from '../../../../src/model/types.js';
+import { ContainerReuse } from '../../../../src/worker/tasks/container-reuse.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
 import type { SimulatedContainer } from '../../../helpers/worker/simulated-container.js';
 import { SimulatedEngine } from '../../../helpers/worker/simulated-engine.js';
@@ -124,6 +125,16 @@ describe('a task that is to reuse a container', () => {
     await assign(3, { Slot: 2 });
     assert.deepEqual([node.state(taskID(2)), node.state(taskID(3))], ['running', 'running']);
     assert.equal(new Set([container.id, containerOf(2), containerOf(3)]).size, 3);
+  });
+
+  it('gets a new one if its port is bound to another address than the node now uses', () => {
+    const reuse = new ContainerReuse(assignedTask(2, node.id, spec), { filtersByNftables: () => true } as never);
+    const stopped = { networks: [], bindings: [], requestedAddresses: new Map([['80/tcp', new Set([''])]]) };
+    const suits = (HostIp: string) =>
+      reuse.suits(stopped as never, assignedTask(2, node.id, spec), {
+        HostConfig: { PortBindings: { '80/tcp': [{ HostIp, HostPort: '80' }] } },
+      } as never);
+    assert.deepEqual([suits(''), suits('10.0.0.5')], [true, false]);
   });
 
   it('leaves the container of another service alone', async () => {

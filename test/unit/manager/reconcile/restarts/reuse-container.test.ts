@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
+import { reusedContainer } from '../../../../../src/manager/reconcile/restarts/reuse-container.js';
 import { updateIfUnchanged } from '../../../../../src/manager/replicated-store/optimistic-updates.js';
+import { complete } from '../../../../../src/model/encoding/codec.js';
 import { reason } from '../../../../../src/model/reasons/reasons.js';
 import type { ServiceSpecInit, Task, TaskState, TaskStatusInit } from '../../../../../src/model/types.js';
 import { ReconcileHarness } from '../../../../helpers/manager/reconcile-harness.js';
@@ -34,6 +36,15 @@ describe('the container of a replica', () => {
     const [last] = cluster.running('db');
     assert.notEqual(last!.ID, first!.ID);
     assert.deepEqual([last!.NodeID, containerOf('db')], [first!.NodeID, `of-${first!.ID}`]);
+  });
+
+  it('is new if the task gets another device than the container has', () => {
+    deploy('db');
+    const gpu = (Value: string) => [complete('GenericResource', { NamedResourceSpec: { Kind: 'gpu', Value } })];
+    const former = { ...cluster.running('db')[0]!, AssignedGenericResources: gpu('1') };
+    const reusedWith = (value: string) =>
+      reusedContainer(former, { nodeID: former.NodeID, generic: gpu(value) }, undefined);
+    assert.deepEqual([reusedWith('1'), reusedWith('0')], [containerOf('db'), undefined]);
   });
 
   it('is new for a service of a Docker client', () => {
