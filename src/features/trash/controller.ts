@@ -23,7 +23,7 @@ export const createTrashController: FeatureController = () => ({
 
 /**
  * The entries of one kind that one token has removed are a share, and so are those of all other clients. The largest share loses its oldest entry,
- * so rotated secrets push out no stack, and no team that of another. The newest entry of a share always stays.
+ * so rotated secrets push out no stack, and no team that of another. The newest entry of a share always stays, and does not count.
  */
 function withinLimits(groups: readonly TrashGroup[]): Set<TrashGroup> {
   const kept = new Set(groups);
@@ -33,7 +33,10 @@ function withinLimits(groups: readonly TrashGroup[]): Set<TrashGroup> {
     { limit: trashLimits.bytes, of: ({ entry }: TrashGroup) => entry.SizeBytes ?? 0 },
   ];
   for (const { limit, of } of measures) {
-    const shares = Array.from(byShare.values(), (own) => ({ own, used: own.reduce((sum, one) => sum + of(one), 0) }));
+    const shares = Array.from(byShare.values(), (own) => ({
+      own,
+      used: own.slice(0, -1).reduce((sum, one) => sum + of(one), 0),
+    }));
     while (shares.reduce((sum, { used }) => sum + used, 0) > limit) {
       const [largest] = shares.filter(({ own }) => own.length > 1).sort((a, b) => b.used - a.used);
       if (largest === undefined) break;

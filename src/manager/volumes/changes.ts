@@ -1,5 +1,5 @@
 import type { ChangePhase, Task, VolumeChange } from '../../model/types.js';
-import { volumeNamesOf } from '../../model/volume/copies.js';
+import { isRemovedVolume, volumeNamesOf } from '../../model/volume/copies.js';
 import type { Replica } from '../../scheduler/volume-locations.js';
 import type { View } from '../../store/view.js';
 
@@ -65,6 +65,13 @@ export interface ClosedVolumes {
   kind: string;
 }
 
+/** Whether a removed volume could not be restored, and is still in the trash. Its tasks wait until it is restored, or deleted. */
+export function isFailedReturn(view: View, { Phase, Kind, FromNodeID, CopyID }: VolumeChange): boolean {
+  const copy = view.get('VolumeCopy', CopyID);
+  const isInTrash = copy !== undefined && isRemovedVolume(copy) && !copy.IsDiscarded;
+  return isInTrash && Phase === 'failed' && Kind === 'promotion' && FromNodeID === '';
+}
+
 export function closedVolumes(view: View): ClosedVolumes[] {
   const closed: ClosedVolumes[] = [...view.list('VolumeCopy')]
     .filter(({ IsInPlace, Retired }) => IsInPlace && !Retired?.IsHeld)
@@ -75,5 +82,8 @@ export function closedVolumes(view: View): ClosedVolumes[] {
     if (FromNodeID !== ToNodeID) close(FromNodeID === '' ? undefined : ToNodeID);
     if (FromNodeID !== '' && holdsTasks(change)) close(FromNodeID);
   }
+  for (const change of view.list('VolumeChange'))
+    if (isFailedReturn(view, change))
+      closed.push({ nodeID: undefined, names: volumeNamesOf(change), kind: change.Kind });
   return closed;
 }

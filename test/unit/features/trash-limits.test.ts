@@ -35,14 +35,23 @@ describe('the removed objects in the state', () => {
     createAndRemove('Secret', 'of-owner');
     for (let at = 1; at <= trashLimits.objects + 500; at++) createAndRemove('Secret', `key-${at}`, {}, 'ci');
     const names = namesAfterPlan();
-    assert.deepEqual([names.length, names.slice(0, 3)], [trashLimits.objects, ['shop', 'of-owner', 'key-503']]);
+    assert.deepEqual([names.length, names.slice(0, 3)], [trashLimits.objects + 3, ['shop', 'of-owner', 'key-500']]);
   });
 
   it('stay bounded in size', () => {
     createAndRemove('Secret', 'key');
     for (let at = 1; at <= 80; at++) createAndRemove('Config', `file-${at}`, { Data: Buffer.alloc(500_000) });
     const names = namesAfterPlan();
-    assert.deepEqual([names.length, names[0], names.at(-1)], [68, 'key', 'file-80']);
+    assert.deepEqual([names.length, names[0], names.at(-1)], [69, 'key', 'file-80']);
+  });
+
+  it("are not pushed out by another token's stack that exceeds the limit by itself", () => {
+    for (const name of ['first', 'second']) createAndRemove('Secret', name);
+    const Labels = { [stackLabel]: 'large' };
+    for (let at = 1; at <= 80; at++)
+      createAndRemove('Config', `large_${at}`, { Labels, Data: Buffer.alloc(500_000) }, 'ci');
+    createAndRemove('Service', 'large_web', { Labels }, 'ci');
+    assert.deepEqual(namesAfterPlan().slice(0, 2), ['first', 'second']);
   });
 
   it('are not stored while a manager of the previous release would not know them', () => {

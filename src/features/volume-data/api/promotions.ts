@@ -70,14 +70,14 @@ function requireNoCurrentData(view: View, change: VolumeChange): void {
 }
 
 /** Managers cannot tell a dead node from a network partition, behind which the old task would go on accepting writes. */
-function requireNoOldWriter(view: View, { FromNodeID, Uses }: VolumeChange): void {
+export function requireNoOldWriter(view: View, { FromNodeID, Uses }: VolumeChange): void {
   const services = unconfirmedWriters(view, FromNodeID, Uses);
   if (services.length === 0) return;
   const node = view.get('Node', FromNodeID)!;
   const name = nodeDisplayName(node);
   throw new ShoalError(
     'failed-precondition',
-    `${joinedNames(services, 'and')} may still run on ${name} and accept writes. Power off ${name}, confirm that with "${powerOffCommand(view, node)}", and promote again`,
+    `${joinedNames(services, 'and')} may still run on ${name} and accept writes. Power off ${name}, confirm that with "${powerOffCommand(view, node)}", and try again`,
   );
 }
 

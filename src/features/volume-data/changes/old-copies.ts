@@ -1,5 +1,5 @@
 import { checkNodeState, updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
-import { changesUnderWay } from '../../../manager/volumes/changes.js';
+import { isFailedReturn, isUnderWay } from '../../../manager/volumes/changes.js';
 import { rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
 import { isCopyReported, isPromotable } from '../../../manager/volumes/standby.js';
 import { stackLabel } from '../../../model/service/stack-label.js';
@@ -71,7 +71,9 @@ export const isOnReadyNode = (view: View, { NodeID }: Pick<VolumeCopy, 'NodeID'>
 
 /** Of an expired copy. A retired volume is meant to be deleted, so it does not wait for its node. */
 function mayBeNeeded(view: View, copy: VolumeCopy): boolean {
-  const isPromoted = changesUnderWay(view).some(({ CopyID }) => CopyID === copy.ID);
+  const isPromoted = [...view.list('VolumeChange')].some(
+    (change) => change.CopyID === copy.ID && (isUnderWay(change) || isFailedReturn(view, change)),
+  );
   return (!copy.Retired && !isOnReadyNode(view, copy)) || mayBeTheLast(view, copy) || isPromoted;
 }
 

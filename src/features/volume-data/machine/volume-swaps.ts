@@ -159,8 +159,8 @@ export class VolumeSwaps {
       this.volumes.find(aside.state),
       this.#obstacle(names),
     ]);
-    // A local volume with options only mounts files that are elsewhere, and the engine leaves those when it removes it.
-    const mounting = found.filter(({ Driver, Options }) => Driver === 'local' && Object.keys(Options ?? {}).length > 0);
+    // A local volume with a device only mounts files that are elsewhere, and the engine leaves those when it removes it.
+    const mounting = found.filter(({ Driver, Options }) => Driver === 'local' && Boolean(Options?.device));
     for (const { Name } of mounting)
       await this.volumes.removeStoppedTasks([Name]).then(() => this.volumes.remove(Name));
     const existing = found.filter((volume) => !mounting.includes(volume));

@@ -6,6 +6,7 @@ import { currentData, type ReplicaData, volumeOfData, writeLocation } from '../.
 import { isStandby, lastStateOf, standbysIn } from '../../../manager/volumes/standby.js';
 import { namedVolumesOf } from '../../../manager/volumes/task-volumes.js';
 import { removeVolume } from '../../../manager/volumes/volume-operations.js';
+import { previousLevel, supportedLevelOf } from '../../../model/feature-level.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import { trashExpiryOf } from '../../../model/trash.js';
 import type { OperationInit, Task, Volume, VolumeCopy } from '../../../model/types.js';
@@ -13,7 +14,7 @@ import { isInStackDirectory, parseAnonymousName } from '../../../model/volume/al
 import { copyLabel, volumeNamesOf } from '../../../model/volume/copies.js';
 import { isPathWithin } from '../../../model/volume/directories.js';
 import { hostMountsOf } from '../../../model/volume/host-mounts.js';
-import { nameOfVolume } from '../../../model/volume/storage.js';
+import { isPlainVolume, nameOfVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
 import { liveTasksOf, mayRun } from '../changes/group.js';
 import { isOnReadyNode } from '../changes/old-copies.js';
@@ -34,10 +35,15 @@ const dataIn = (view: View, volume: Volume): ReplicaData[] =>
 
 /** Why the volume cannot be removed. It completes a sentence that begins with the volume. */
 export function removalObstacle(view: View, volume: Volume): string | undefined {
-  const { Name, Driver, Labels, Alias, Anonymous } = volume.Description!;
+  const { Name, Driver, Options, Labels, Alias, Anonymous } = volume.Description!;
   if (Labels[copyLabel]) return `is part of a copy. To delete that: shoal volume discard ${Labels[copyLabel]}`;
   if (Anonymous) return 'is an anonymous volume that is removed with its container';
   if (Driver !== 'local') return `is managed by the plugin ${Driver}, so Shoal cannot keep it in the trash`;
+  if (!isPlainVolume(volume.Description!)) {
+    if (!Options.device) return 'has options with which Shoal cannot keep it in the trash';
+    if (supportedLevelOf(view.get('Node', volume.NodeID) ?? {}) === previousLevel)
+      return 'is on a node that must be upgraded first';
+  }
   if (Alias?.Directory && !isInStackDirectory(Alias)) return 'is a path of the host that Shoal did not create';
   const change = changesUnderWay(view).find(
     (one) => [one.FromNodeID, one.ToNodeID].includes(volume.NodeID) && volumeNamesOf(one).includes(Name),

@@ -9,6 +9,7 @@ import { type View, wholeView } from '../../../store/view.js';
 import { isOfLostVolume, useOfCopy, warningsOfDiscard } from '../api/copies.js';
 import { describeMove } from '../api/describe-move.js';
 import { planReplacementWithinStacks } from '../api/move-rights.js';
+import { requireNoOldWriter } from '../api/promotions.js';
 import { mayBeTheLast } from '../changes/old-copies.js';
 import { planPromotion } from '../changes/plan-replacement.js';
 import { creationOfChange } from '../changes/steps.js';
@@ -58,6 +59,7 @@ export const volumeTrash: TrashSource = {
         planPromotion(all, { copy }, api.clock.now(), api.random),
       );
     });
+    for (const change of changes) requireNoOldWriter(wholeView(view), change);
     return {
       operations: changes.flatMap((change) => creationOfChange(view, change)),
       warnings: changes.flatMap((change) => {

@@ -79,6 +79,27 @@ describe('a volume that is removed', () => {
     assert.deepEqual([cluster.nodes.nodesOf('db'), await trash()], [['node1'], ['data on node2']]);
   });
 
+  it('keeps its service waiting, and does not expire, after its restore has failed', async () => {
+    await cluster.deploy('', ['node2']);
+    await cluster.run('shoal service scale -d db=0');
+    await cluster.run('shoal volume rm data');
+    cluster.nodes.unresponsiveNodes.add('node1');
+    await cluster.run('shoal trash restore data');
+    const [change] = cluster.nodes.store.list('VolumeChange');
+    cluster.nodes.commit([{ Action: 'update', VolumeChange: { ...change!, Phase: 'failed' } }]);
+    await cluster.run('shoal service scale -d db=1');
+    pass(2 * trash_ms);
+    const isPlaced = () => cluster.nodes.desiredUp('db')[0]!.NodeID !== '';
+    assert.deepEqual([isPlaced(), await trash()], [false, ['data on node1']]);
+    await cluster.run('shoal trash empty');
+    assert.ok(isPlaced());
+  });
+
+  it('stays if it has options and yet has its own files', async () => {
+    addVolume('node1', 'limited', { Options: { size: '10G' } });
+    assert.match(await refusalOf('shoal volume rm limited'), /has options with which Shoal cannot keep it/);
+  });
+
   it('is protected from pruning again once it is restored', async () => {
     await cluster.deploy('', []);
     await cluster.run('shoal service rm db && shoal volume rm data');
