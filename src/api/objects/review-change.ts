@@ -26,17 +26,22 @@ export function reviewStackRemoval(api: Api, context: RequestContext, view: View
   reviewChange(api, context, view, removals);
 }
 
+interface ReviewOptions extends Pick<ReviewRequest, 'movesVolumes'> {
+  isDeployment?: boolean;
+  isRollback?: boolean;
+}
+
 /** The operations to propose, and the warnings for the response. Throws if a feature stops the change. `view`: the caller's. */
 export function reviewChange(
   api: Api,
   context: RequestContext,
   view: View,
   operations: OperationInit[],
-  { movesVolumes, isDeployment }: Pick<ReviewRequest, 'movesVolumes'> & { isDeployment?: boolean } = {},
+  { movesVolumes, isDeployment, isRollback }: ReviewOptions = {},
 ): ReviewedChange & { warnings: string[] } {
   const choice = dataLossChoice(context);
   // Docker's API takes no labels with a rollback.
-  const takesLabels = !context.query.get('rollback') && !operations.some(({ Cluster }) => Cluster);
+  const takesLabels = !isRollback && !operations.some(({ Cluster }) => Cluster);
   const request: ReviewRequest = {
     view,
     acceptsAllLosses: choice === 'accept',

@@ -199,10 +199,8 @@ async function update(api: Api, context: RequestContext): Promise<void> {
     warnings.push(...copyWarningsOfGivingUp(view, givingUp));
     warnings.push(...checkVolumes(context.caller, view, service, rollback !== ''));
     await authorizeImage(api, context, view, service);
-    const { operations, ...review } = reviewChange(api, context, view, [
-      updateIfUnchanged('Service', service),
-      ...givingUp,
-    ]);
+    const writes = [updateIfUnchanged('Service', service), ...givingUp];
+    const { operations, ...review } = reviewChange(api, context, view, writes, { isRollback: rollback !== '' });
     warnings.push(...review.warnings);
     if (isDryRun(context)) {
       return sendDryRun(api, context, manager, operations, specDiff(current.Spec, service.Spec), warnings);

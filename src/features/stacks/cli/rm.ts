@@ -15,6 +15,7 @@ import { getStackConfigs, getStackNetworks, getStackSecrets, getStackServices } 
 const detachFlag = booleanFlag('detach', 'Do not wait for stack removal', { short: 'd', defaultText: 'true' });
 const volumesFlag = booleanFlag('volumes', "Also move the stack's volumes and project directories to the trash", {
   short: 'v',
+  isShoalOnly: true,
 });
 const poll_ms = 200;
 

@@ -137,7 +137,10 @@ describe('a daemon with receivers', () => {
     } finally {
       client.close();
     }
-    assert.match(places.get('/shoal/metrics')!, /receiver="beat"\} 1/);
+    const beatID = (JSON.parse(places.get('/shoal/receivers')!) as { ID: string; Name: string }[]).find(
+      ({ Name }) => Name === 'beat',
+    )!.ID;
+    assert.ok(places.get('/shoal/metrics')!.includes(`receiver="${beatID}"} 1`));
     await daemon.end('SIGTERM');
     places.set('log', daemon.output);
     for (const name of readdirSync(folder, { recursive: true, encoding: 'utf8' })) {
