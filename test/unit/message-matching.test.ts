@@ -20,6 +20,7 @@ const readersOfOthers: Readonly<Record<string, string>> = {
   'cli/swarm/init.ts': "Docker's Swarm mode",
   'compose/document.ts': 'the parser of YAML',
   'daemon/host/inspect-network.ts': 'iproute2',
+  'features/git-deploy/program/deploy-commit.ts': "values of the user's files, which an error quotes",
   'features/image-updates/registry/machine/engine-reach.ts': 'OpenSSL',
   'features/migration/import/read-swarm.ts': "Docker's Swarm mode",
   'features/migration/takeover/run-steps.ts': "Docker's Swarm mode",

@@ -13,7 +13,7 @@ import { splitWords } from '../../../src/model/shell-words.js';
 /** Stands for an expression in a template, which may give any number of words. */
 const computed = '…';
 /** Texts in which `shoal` begins no command. */
-const otherUses = /^shoal (esp|restic cache|command of)\b/;
+const otherUses = /^shoal (esp|restic cache|worker key|command of|command$)\b/;
 
 function withoutExpressions(text: string): string {
   const shorter = text.replace(/\$\{[^{}]*\}/g, computed);
@@ -23,7 +23,8 @@ function withoutExpressions(text: string): string {
 function commandsIn(source: string): string[] {
   const code = source.replace(/^\s*(\/\/|\/?\*).*| \/\/ .*/gm, '');
   return Array.from(code.matchAll(/(?<![\w./-])(?=(shoal [a-z].*))/g), ({ 1: rest, index }) => {
-    const end = code[index - 1] === '"' ? '"' : /[`'\\<]|[,;] | (?:shows|says)\b/;
+    const isQuoted = /"(?:shoal [^"]* && )?$/.test(code.slice(code.lastIndexOf('\n', index) + 1, index));
+    const end = isQuoted ? /"| && / : /[`'\\<]|[,;] | (?:shows|says)\b/;
     return withoutExpressions(rest!).split(end)[0]!.trim();
   }).filter((line) => !otherUses.test(line));
 }
@@ -34,7 +35,7 @@ const acceptingComputed = (flag: Flag<unknown>): Flag<unknown> => ({
 });
 
 function parseAs({ path, flags, optionsFirst, operandsUsage }: DockerCommand, words: string[]): void {
-  const args = words.slice(path.split(' ').length).map((word) => (word === `--${computed}` ? computed : word));
+  const args = words.slice(path.split(' ').length).map((word) => (word.startsWith(`--${computed}`) ? computed : word));
   // A sentence may name a command, or one of its flags, and leave the rest to the reader.
   const isMention = args.every((word) => word.startsWith('--'));
   const { operands } = parseArguments(

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { createLogger } from 'winston';
 import { DataCheck } from '../../../../src/features/releases/data-check/node.js';
 import type { Task } from '../../../../src/model/types.js';
+import { labelNames } from '../../../../src/worker/container/labels.js';
 import type { NodeContext } from '../../../../src/worker/tasks/node-feature.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
 
@@ -9,7 +10,8 @@ describe("a node's check of a failed release's data", () => {
   /** `inspected`: the phase of a container whose task has ended. */
   async function checkTaking(duration_ms: number, inspected?: string) {
     const clock = new ManualClock();
-    const engine = { list: async () => [{ phase: 'running' }], inspect: async () => ({ phase: inspected }) };
+    const labels = { [labelNames.taskID]: 'web' };
+    const engine = { list: async () => [{ phase: 'running', labels }], inspect: async () => ({ phase: inspected }) };
     const node = { clock, log: createLogger({ silent: true }), engine };
     const unchanged = new Promise<boolean>((resolve) => clock.after(duration_ms, () => resolve(true)));
     const check = new DataCheck(node as unknown as NodeContext, () => unchanged);
