@@ -63,7 +63,8 @@ function makeWayFor(reconciler: ServiceReconciler, slot: Slot, task: Task): 'sta
   if (explainLostRival(view, rivals)) return 'place';
   const stopsFirst = task.StopFirstReason !== '' || overlaps(slot.runningTask) || rivals.length > 0;
   if (!reconciler.startsFirst(slot.runningTask) || stopsFirst) {
-    if (slot.runningTask !== undefined && !isReadyToTakeOver(task)) return reason('preparation-awaited', {});
+    if (slot.runningTask !== undefined && !isReadyToTakeOver(task, slot.runningTask))
+      return reason('preparation-awaited', {});
     if (staysForProxies(reconciler, slot)) return reason('replica-awaited', {});
     const clientsDueBy = slot.runningTask && heldClientsDueBy(reconciler, slot.runningTask);
     if (clientsDueBy !== undefined) return waitUntil(reconciler, 'held-clients', clientsDueBy);
@@ -119,8 +120,10 @@ function awaitedLeaseReason(successor: Task, running: Task): string {
 }
 
 /** Its image and container exist, so the slot is without a running task only for as long as a container takes to start; or it gets a node or its container only after the other has stopped. */
-function isReadyToTakeOver(task: Task): boolean {
-  return isTaskPrepared(task) || Boolean(task.ReusedContainerID) || (task.NodeID === '' && task.StopFirstReason !== '');
+function isReadyToTakeOver(task: Task, { Status }: Task): boolean {
+  const takesItsContainer =
+    Boolean(task.ReusedContainerID) && task.ReusedContainerID === Status?.ContainerStatus?.ContainerID;
+  return isTaskPrepared(task) || takesItsContainer || (task.NodeID === '' && task.StopFirstReason !== '');
 }
 
 /**

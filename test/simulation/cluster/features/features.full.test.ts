@@ -14,6 +14,13 @@ describe('services with random combinations of all features', function () {
 
   it("keep the guide's promises with a seed that once failed", () => simulateEach('features', [19, 555000004]));
 
+  it('prepare a successor that may reuse another container before its predecessor stops', () =>
+    simulateEach(
+      'features',
+      [182826618],
+      'shoal.lb.default-hold=0s,shoal.volume.on-loss=start-empty,shoal.node-encryption=off,shoal.http.proxy-subnet=off,shoal.image-expiry=builds,shoal.http.orders-per-token=0,shoal.http.internal-dns=off,shoal.volume.backup.default-timeout=0s,shoal.backup.check=off',
+    ));
+
   it('complete the update of a global service during which a node joins', () => simulateEach('features', [2]));
 
   it('update a service just after its last hostname was removed', () => simulateEach('features', [42810012]));
