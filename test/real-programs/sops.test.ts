@@ -217,7 +217,7 @@ describe('a file that the real SOPS has encrypted', () => {
     }
   });
 
-  it('stops a commit that would show a decrypted value to viewers, whatever its name and length', async () => {
+  itInFull('stops a commit that would show a decrypted value to viewers, whatever its name and length', async () => {
     const cluster = await new GitCluster(1).start();
     try {
       const compose = (web: string, more = '') => ({ 'compose.yaml': `{services: {web: {${web}}}, ${more}}` });
