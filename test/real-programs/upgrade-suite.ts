@@ -12,6 +12,7 @@ import { type ServingCluster, useServingCluster, workloads } from '../helpers/up
 import { swarmOf, upgrade } from '../helpers/upgrades/upgrade-node.js';
 
 interface EngineContainer {
+  Names: string[];
   Id: string;
   ImageID: string;
   Labels: Record<string, string>;
@@ -52,10 +53,11 @@ function testUpgrade(cluster: ServingCluster): void {
     const found = [];
     for (const host of lab().hosts) {
       const { body } = await api<EngineContainer[]>({ apiSocket: host.engineSocket }, 'GET', '/containers/json');
-      for (const { Id, ImageID, Labels, Ports } of body) {
+      for (const { Id, Names, ImageID, Labels, Ports } of body) {
         const service = Labels['com.docker.swarm.service.name'] ?? '';
         const ports = Ports.flatMap(({ PublicPort }) => PublicPort ?? []);
-        if (all.includes(service)) found.push({ service, Id, image: await contentOf(host, ImageID), host, ports });
+        if (all.includes(service))
+          found.push({ service, Id, name: Names[0], image: await contentOf(host, ImageID), host, ports });
       }
     }
     return found.sort((a, b) => a.service.localeCompare(b.service));
@@ -86,7 +88,8 @@ function testUpgrade(cluster: ServingCluster): void {
 
   /** Checks that the workloads are back after a crash of these containers, with their images, data, ports and routes. */
   async function recoversFrom(crashed: typeof first): Promise<void> {
-    const isCrashed = ({ Id }: (typeof first)[number]) => crashed.some((one) => one.Id === Id);
+    // A project's container starts again, under the name of its new task.
+    const isCrashed = ({ name }: (typeof first)[number]) => crashed.some((one) => one.name === name);
     await eventually(
       async () => {
         const found = await containers();
