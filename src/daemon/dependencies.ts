@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream';
 import type { Backend } from '../api/backend.js';
 import type { OutsideAccess } from '../manager/controllers/controller.js';
-import type { LeveledStateMachine, OpenedRaft } from '../manager/runtime/manager-runtime.js';
+import type { LeveledStateMachine, ManagerOptions, OpenedRaft } from '../manager/runtime/manager-runtime.js';
 import type { Runtime } from '../model/runtime.js';
 import type { RecordCipher } from '../raft/log/record-cipher.js';
 import type { Member } from '../raft/node.js';
@@ -40,6 +40,7 @@ export interface DaemonDependencies extends Runtime {
   probeWireGuard?: () => Promise<string>;
   /** Without it the leader asks nobody outside the cluster. */
   outside?: OutsideAccess;
+  checkMigration?: ManagerOptions['checkMigration'];
   machine?: Backend['machine'];
   /** The same for every member of the daemon. */
   ports?: PortKeeper;

@@ -10,7 +10,7 @@ import { createApiServer } from '../api/server.js';
 import * as features from '../features/daemon.js';
 import { createBackup } from '../manager/backup/create-backup.js';
 import { registryAuthOf } from '../manager/images/needed-images.js';
-import { checkRulesAtStart } from '../migrations/check/check-at-start.js';
+import { checkAtStart } from '../migrations/check/check-at-start.js';
 import { systemClock } from '../model/async/clock.js';
 import { StallTolerantClock } from '../model/async/stall-tolerant-clock.js';
 import { installedBuild } from '../model/build.js';
@@ -43,7 +43,7 @@ import { type DaemonOptions, defaultDaemonOptions } from './options.js';
 import { daemonProxyFor } from './outbound-proxy.js';
 import { hardenProcess } from './process/hardening.js';
 import { createLog } from './process/log.js';
-import { isMachineStopping } from './process/machine-shutdown.js';
+import { awaitBoot, isMachineStopping } from './process/machine-state.js';
 import { raisePriority } from './process/priority.js';
 import { notifyReady } from './process/service-manager.js';
 import { handleUncaughtErrors } from './process/uncaught-errors.js';
@@ -134,7 +134,9 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
   hardenProcess(log, limitations);
   raisePriority(log, limitations);
   const lock = await lockStateDirectory(resolve(options.stateDirectory));
-  const rulesCheck = await checkRulesAtStart(resolve(options.stateDirectory));
+  const { refused, rulesCheck, checkMigration } = await checkAtStart(resolve(options.stateDirectory), () =>
+    awaitBoot(log),
+  );
   const stopping = stopSignal();
   handleUncaughtErrors(log, () => {
     log.once('finish', () => process.exit(1));
@@ -187,6 +189,7 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
       diagnose: startedFeatures.find((one) => one.diagnose)?.diagnose,
     },
     prepareRaft,
+    checkMigration,
     openRaft: (place) => openRaft(place, runtimeOf(runtime, 'raft'), electionTimeout_ms),
     startWorker: (place) =>
       startLocalWorker(place, {
@@ -276,7 +279,7 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
     notifyReady(log);
     void logEngineVersion(engine, engineSocket(), log);
     await started;
-    const signal = await Promise.race([stopping, rulesCheck?.refused ?? stopping]);
+    const signal = await Promise.race([stopping, refused]);
     log.info('stopping', { signal });
   } finally {
     const shutsDown = await isMachineStopping();

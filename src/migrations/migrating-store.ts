@@ -7,6 +7,11 @@ import type { Cluster, TransactionInit } from '../model/types.js';
 import type { View } from '../store/view.js';
 import { mayNeedMigration, planMigration } from './plan-migration.js';
 
+export interface MigratingOptions {
+  /** Throws if the state must stay as it is. This manager can then neither read nor write it. */
+  checkMigration?: ((view: View) => void) | undefined;
+}
+
 /**
  * Migrates the state before this manager first reads or writes it. Controllers plan after an empty entry, and a node's session begins with one, so
  * neither sees the old form. Whichever manager is upgraded first does this: it need not lead.
@@ -14,12 +19,12 @@ import { mayNeedMigration, planMigration } from './plan-migration.js';
 export class MigratingStore implements ReplicatedStore {
   readonly #store: ReplicatedStore;
   readonly #view: View;
-  readonly #runtime: Pick<Runtime, 'clock' | 'log'>;
+  readonly #runtime: Pick<Runtime, 'clock' | 'log'> & MigratingOptions;
   /** The cluster object as of the last migration. A manager of the previous release can change the settings again. */
   #migrated: Cluster | undefined;
   #running: Promise<void> | undefined;
 
-  constructor(store: ReplicatedStore, view: View, runtime: Pick<Runtime, 'clock' | 'log'>) {
+  constructor(store: ReplicatedStore, view: View, runtime: Pick<Runtime, 'clock' | 'log'> & MigratingOptions) {
     this.#store = store;
     this.#view = view;
     this.#runtime = runtime;
@@ -47,9 +52,10 @@ export class MigratingStore implements ReplicatedStore {
   }
 
   async #migrate(): Promise<void> {
-    const { clock, log } = this.#runtime;
+    const { clock, log, checkMigration } = this.#runtime;
     const view = await this.#store.read();
     if (!mayNeedMigration(view)) return;
+    checkMigration?.(view);
     const migration = planMigration(view, timestamp(clock), previousLevel);
     if (migration.operations.length > 0) {
       for (const transaction of migration.transactions()) await this.#store.propose(transaction);

@@ -38,6 +38,19 @@ describe('the check before an upgrade, in a cluster of 0.5.0 with the defaults o
     return stderr;
   }
 
+  async function replaceDaemon(host: Host, folder: string): Promise<void> {
+    await host.install(folder);
+    if (await host.isDaemonUp()) await host.signalDaemon('SIGTERM');
+    await host.startDaemon();
+  }
+
+  /** Starts this build without the check, and resolves to what it has logged once it has stopped. */
+  async function refusedStart(host: Host): Promise<string> {
+    await replaceDaemon(host, packageRoot()).catch(() => {}); // it may stop before its start is seen
+    await eventually(async () => ((await host.isDaemonUp()) ? 'it still runs' : undefined));
+    return readFileSync(host.daemonLog, 'utf8');
+  }
+
   const commandsIn = (text: string) => [...text.matchAll(/^ {2}\$ (.*)/gm)].map(([, command]) => command!);
   const followAdvice = async (text: string) => {
     for (const command of commandsIn(text)) if (command.startsWith('shoal ')) await shell(manager, command);
@@ -147,12 +160,6 @@ describe('the check before an upgrade, in a cluster of 0.5.0 with the defaults o
     }
     const workerIsReady = () =>
       eventually(async () => (await api<{ Ready: boolean }>(worker, 'GET', '/shoal/daemon')).body.Ready, 'it is ready');
-    async function replaceDaemon(host: Host, folder: string): Promise<void> {
-      await host.install(folder);
-      if (await host.isDaemonUp()) await host.signalDaemon('SIGTERM');
-      await host.startDaemon();
-    }
-
     before(async () => {
       await shell(manager, `shoal service update -q --constraint-add node.role==worker web`);
       await eventually(async () => ((await isServed(manager)) && (await isServed(worker)) ? undefined : 'not served'));
@@ -171,10 +178,7 @@ describe('the check before an upgrade, in a cluster of 0.5.0 with the defaults o
     it('stops on that worker after a reboot, when only the manager can tell what the rule has matched', async () => {
       await worker.signalDaemon('SIGTERM');
       await shell(worker, 'nft delete table ip shoal');
-      await worker.install(packageRoot());
-      await worker.startDaemon().catch(() => {}); // it may stop before its start is seen
-      await eventually(async () => ((await worker.isDaemonUp()) ? 'it still runs' : undefined));
-      assert.match(readFileSync(worker.daemonLog, 'utf8'), /this node was not upgraded/);
+      assert.match(await refusedStart(worker), /this node was not upgraded/);
       await assertClosed();
       await replaceDaemon(worker, installation);
       await workerIsReady();
@@ -222,11 +226,10 @@ describe('the check before an upgrade, in a cluster of 0.5.0 with the defaults o
   describe('where the advice adopts the defaults of 0.5', () => {
     useCluster();
 
-    it('stops for a NAT that replaces the source of tunnel packets, on both nodes', async () => {
+    it('stops for a NAT that replaces the source of tunnel packets', async () => {
       const chain = 'type filter hook postrouting priority 300; udp dport 4789 ip saddr set 10.99.0.77;';
       await shell(worker, `nft 'table ip own { chain rules { ${chain} }; }'`);
-      for (const host of [manager, worker])
-        assert.match(await refusalOf(host, '--check'), new RegExp(`^${worker.name} would be cut off`, 'm'));
+      assert.match(await refusalOf(manager, '--check'), new RegExp(`^${worker.name} would be cut off`, 'm'));
       await shell(worker, 'nft delete table ip own');
     });
 
@@ -236,6 +239,39 @@ describe('the check before an upgrade, in a cluster of 0.5.0 with the defaults o
       assert.match(refusal, /An IP allow list/);
       await followAdvice(refusal);
       await assertPasses();
+    });
+  });
+
+  describe('with a wide allow list, whose daemons are replaced without the check', () => {
+    useCluster();
+    const filtersTunnel = async (host: Host) => (await shell(host, 'nft list table ip shoal')).includes('tunnel_input');
+    before(() => shell(manager, 'shoal service update -d --label-add shoal.http.allow=10.0.0.0/8 web'));
+
+    it('leaves the tunnel of an upgraded worker open to any source, and still finds a NAT from the manager', async () => {
+      await replaceDaemon(worker, packageRoot());
+      await eventually(
+        async () => (await api<{ Ready: boolean }>(worker, 'GET', '/shoal/daemon')).body.Ready,
+        'it is ready',
+      );
+      const chain = 'type filter hook postrouting priority 300; udp dport 4789 ip saddr set 10.99.0.77;';
+      await shell(manager, `nft 'table ip own { chain rules { ${chain} }; }'`);
+      assert.match(await refusalOf(manager, '--check'), new RegExp(`^${manager.name} would be cut off`, 'm'));
+      await shell(manager, 'nft delete table ip own');
+      assert.equal(await filtersTunnel(worker), false);
+    });
+
+    it('stops on the manager with the cluster unchanged, and migrates once the owner has confirmed', async () => {
+      const before = await state();
+      const log = await refusedStart(manager);
+      assert.match(log, /the cluster was not upgraded.*allow lists of web /s);
+      await replaceDaemon(manager, installation);
+      await eventually(async () => (await api(manager, 'GET', '/shoal/settings')).status === 200, '0.5.0 leads again');
+      assert.deepEqual(await state(), before);
+
+      await shell(manager, commandsIn(log).at(-1)!);
+      await replaceDaemon(manager, packageRoot());
+      await eventually(async () => (await swarmOf(manager)).FeatureLevel?.Level === newestLevel, 'the newest level');
+      await eventually(() => filtersTunnel(worker), 'the worker accepts only nodes');
     });
   });
 });

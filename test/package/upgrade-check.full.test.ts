@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { run } from '../../src/lab/run.js';
 import { shoalVersion } from '../../src/model/version.js';
@@ -16,10 +17,18 @@ describe("the Debian package over that of 0.5.0, with a rule for a container's p
   let manager: Machine;
   let worker: Machine;
   let file: string;
+  let old: string;
   let refusal: string;
 
+  const addRule = 'iptables -I DOCKER-USER -p tcp --dport 80 -s 192.0.2.1 -j DROP';
   const install = (machine: Machine) => machine.tryRun('sh', '-c', installCommand(copyTo(machine, file), 'upgrade'));
   const dpkgStatus = (machine: Machine) => machine.run('dpkg-query', '-W', '-f', `\${Status} \${Version}`, 'shoal');
+
+  const bothAreReady = () =>
+    eventually(
+      async () => (await manager.shell('shoal node ls --format {{.Status}}')).trim() === 'Ready\nReady',
+      'both nodes are ready',
+    );
 
   async function buildReleasedPackage(): Promise<string> {
     const options = ['--arch', architecture, '--format=deb', '--compression=none', '--output', cluster.folder];
@@ -29,16 +38,11 @@ describe("the Debian package over that of 0.5.0, with a rule for a container's p
 
   before(async () => {
     cluster = new MachineCluster();
-    const [old, current] = await allEnded([
-      buildReleasedPackage(),
-      buildPackage('deb', cluster.folder),
-      cluster.start(2),
-    ]);
-    file = current;
+    [old, file] = await allEnded([buildReleasedPackage(), buildPackage('deb', cluster.folder), cluster.start(2)]);
     await cluster.form(old, 1);
     [manager, worker] = cluster.machines as [Machine, Machine];
     await manager.shell('shoal swarm update --defaults 0.3 --confirm firewall-match --yes');
-    await worker.shell('iptables -I DOCKER-USER -p tcp --dport 80 -s 192.0.2.1 -j DROP');
+    await worker.shell(addRule);
   });
   after(() => cluster?.remove());
 
@@ -60,10 +64,24 @@ describe("the Debian package over that of 0.5.0, with a rule for a container's p
     assert.notEqual(code, 0, stdout + stderr);
     assert.equal(await dpkgStatus(worker), 'install ok installed 0.5.0');
     await worker.shell(/systemctl start shoal/.exec(stdout + stderr)![0]);
+    await bothAreReady();
+  });
+
+  it('does not start from files that a reboot finds, if a later unit loads the rule', async () => {
+    const unpack = (deb: string) =>
+      worker.shell(`dpkg-deb --fsys-tarfile ${copyTo(worker, deb)} | tar -x --keep-directory-symlink -C /`);
+    const unit = `[Unit]\nAfter=shoal.service\n[Service]\nType=oneshot\nExecStart=${addRule}\n[Install]\nWantedBy=multi-user.target`;
+    writeFileSync(worker.path('/etc/systemd/system/own-rules.service'), unit);
+    await worker.shell('systemctl enable own-rules');
+    await unpack(file);
+    await worker.restart();
     await eventually(
-      async () => (await manager.shell('shoal node ls --format {{.Status}}')).trim() === 'Ready\nReady',
-      'both nodes are ready',
+      async () => /this node was not upgraded.*192\.0\.2\.1/s.test(await worker.shell('journalctl -b -u shoal')),
+      'the refusal',
     );
+    await unpack(old);
+    await worker.shell('systemctl daemon-reload && systemctl restart shoal');
+    await bothAreReady();
   });
 
   it('is installed once the advice is followed, and reaches the worker with its preinst', async () => {

@@ -29,7 +29,7 @@ const exempt = {
     'features/leases/watchdog/process-watchdog',
   ],
   'a tool of the host that gets no secrets of users': [
-    'daemon/process/machine-shutdown',
+    'daemon/process/machine-state',
     'daemon/process/service-manager',
     'daemon/sockets/stale-mounts',
     'worker/engine/flush-disk',

@@ -4,8 +4,8 @@ import { parseEngine } from '../../lab/engines/releases.js';
 import type { Host } from '../../lab/hosts/host.js';
 import { installationVersion, parseInstallation } from '../../lab/hosts/installation.js';
 import { runInteractive } from '../../lab/run.js';
-import { checkUpgrade, describeCheck, upgradeRefusal } from '../../migrations/check/check-upgrade.js';
-import { checkOwnRules, markRulesChecked } from '../../migrations/check/own-rules.js';
+import { checkUpgrade, confirmUpgrade, describeCheck, upgradeRefusal } from '../../migrations/check/check-upgrade.js';
+import { checkOwnRules } from '../../migrations/check/own-rules.js';
 import { shoalVersion } from '../../model/version.js';
 import { createClient } from '../base/client/client.js';
 import type { CommandSpec } from '../base/command-line/command.js';
@@ -157,7 +157,7 @@ async function checkHost({ clock, sleep, err }: CommandContext, host: Host, stat
   const override = `To upgrade ${host.name} anyway, leave out --restart, and run "shoal upgrade --force" there.`;
   if (check.obstacles.length > 0) throw upgradeRefusal(check, false, override);
   await checkOwnRules(stateDirectory, runOnNode);
-  await markRulesChecked(stateDirectory);
+  await confirmUpgrade(stateDirectory, check);
   err.write(describeCheck(check));
 }
 

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { setFlagsFromString } from 'node:v8';
-import { hasSystemd } from '../../daemon/process/machine-shutdown.js';
+import { hasSystemd } from '../../daemon/process/machine-state.js';
 import { type DockerSocketPaths, releaseDockerSocket, takeDockerSocket } from '../../daemon/sockets/docker-socket.js';
 import { movedEngineSocket } from '../../daemon/sockets/engine-path.js';
 import { remountSocket } from '../../daemon/sockets/stale-mounts.js';

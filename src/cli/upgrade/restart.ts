@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { openSync, readFileSync, statSync } from 'node:fs';
-import { hasSystemd } from '../../daemon/process/machine-shutdown.js';
+import { hasSystemd } from '../../daemon/process/machine-state.js';
 import { daemonEnvironment, shoalCommand } from '../../lab/hosts/daemon-command.js';
 import { identifyProcess, isProcessAlive, type ProcessIdentity, signalProcess } from '../../lab/processes.js';
 import { run, tryRun, waitFor } from '../../lab/run.js';

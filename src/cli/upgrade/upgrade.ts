@@ -1,11 +1,12 @@
 import { tryRun } from '../../lab/run.js';
 import {
   checkUpgrade,
+  confirmUpgrade,
   describeCheck,
   describeMigration,
   upgradeRefusal,
 } from '../../migrations/check/check-upgrade.js';
-import { checkOwnRules, markRulesChecked } from '../../migrations/check/own-rules.js';
+import { checkOwnRules } from '../../migrations/check/own-rules.js';
 import { type Build, installedBuild } from '../../model/build.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { booleanFlag, type FlagValues, valueFlag } from '../base/command-line/flag.js';
@@ -122,7 +123,7 @@ export const upgrade: CommandSpec = {
     const began_ms = context.clock.monotonic();
     const mustHandOver = before.leads && (before.managers?.length ?? 0) > 1;
     print(`Restarting the daemon of ${Name}${mustHandOver ? '; another manager becomes the leader' : ''} …`);
-    await markRulesChecked(daemon.stateDirectory);
+    await confirmUpgrade(daemon.stateDirectory, safety, isForced);
     const started = await restartDaemon(daemon);
     const timeout_ms = upgradeTimeout_ms(values);
     const ready = await awaitReady(context, { timeout_ms, unlockKey: before.unlockKey, started });

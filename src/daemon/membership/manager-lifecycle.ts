@@ -94,6 +94,7 @@ export class ManagerLifecycle {
       dialer: credentials,
       dialAddress: this.place.dialAddress,
       outside: parts.outside,
+      checkMigration: parts.checkMigration,
       uploadStore: await UploadStore.open(directory.uploads, sealer, parts.machine?.diskReserve),
       limitations: parts.limitations,
       clientCertificate: () => credentials.keyPair,

@@ -1,6 +1,7 @@
 import { replacesTasks } from '../../manager/reconcile/updates/replaces-tasks.js';
 import { anonymousLocationOf, hasOtherMountAt, tracksData } from '../../manager/volumes/implicit-mounts.js';
 import { hasNamedSuccessor } from '../../manager/volumes/named-successors.js';
+import { contentsOfVolume } from '../../manager/volumes/service-data.js';
 import { nodeNameByID } from '../../model/node/node-names.js';
 import { isStopped } from '../../model/service/downtime.js';
 import { imageNameOf } from '../../model/service/image-pin.js';
@@ -26,7 +27,7 @@ import type { View } from '../../store/view.js';
 import { backupLabels, optedOut } from '../volume-data/backups/labels.js';
 import { isDeletedWithService } from '../volume-data/mounts/retire-volumes.js';
 import { hasBackupsOrCopies, isTrackable, volumeAt } from '../volume-data/mounts/track-mounts.js';
-import { contentsOfVolume, type WritableMount, writableMountsOf } from '../volume-data/mounts/writable-mounts.js';
+import { type WritableMount, writableMountsOf } from '../volume-data/mounts/writable-mounts.js';
 import type { DataChange, DataLoss } from './data-change.js';
 
 interface LostVolume {

@@ -13,10 +13,9 @@ import {
   nodesWithImage,
   readyNodes,
   spareOn,
-  sparesLevel,
 } from '../../manager/images/spare-nodes.js';
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
-import { featureLevelOf, supportedLevelOf } from '../../model/feature-level.js';
+import { featureLevelOf, newestLevel, supportedLevelOf } from '../../model/feature-level.js';
 import { constraintMatcher } from '../../model/node/constraints.js';
 import { diskTroubleOf } from '../../model/node/disks.js';
 import { isPlatform } from '../../model/node/platforms.js';
@@ -77,7 +76,7 @@ class SpareImageController implements Controller {
   plan(view: View, now: number): ControllerPlan {
     this.#needs ??= findImageNeeds(view);
     const needs = this.#needs;
-    if (featureLevelOf(view.cluster()) < sparesLevel) return { transactions: [] };
+    if (featureLevelOf(view.cluster()) < newestLevel) return { transactions: [] };
     const operations: OperationInit[] = [];
     const searched = new Set<string>();
     let isPolling = false;

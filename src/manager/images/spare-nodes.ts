@@ -1,6 +1,6 @@
 // Which nodes keep the spare copies of an image that only nodes have, and how far they are (docs/decisions/0116-spare-images.md). Pure.
 
-import { supportedLevelOf } from '../../model/feature-level.js';
+import { newestLevel, supportedLevelOf } from '../../model/feature-level.js';
 import { diskTroubleOf } from '../../model/node/disks.js';
 import { abbreviatedList, nodeDisplayName } from '../../model/node/node-names.js';
 import { type Explanation, explained, reason } from '../../model/reasons/reasons.js';
@@ -8,8 +8,6 @@ import { copyName } from '../../model/service/image-name.js';
 import type { Node, SpareCopy, SpareImage } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 
-/** The feature level from which managers store a `SpareImage`, and nodes keep spares. */
-export const sparesLevel = 7;
 const spares_wanted = 2;
 /** If so many nodes have failed, the cause is their source, and further ones would only add to its load. */
 const failures_max = 4;
@@ -39,7 +37,7 @@ export function chooseSpareNodes(view: View, image: Copies, preferences: ((node:
   if (!nodesWithImage(view, image).some(isReady)) return [];
   const triesOthers = image.Spares.filter((spare) => spare.Error !== '').length < failures_max;
   const candidates = readyNodes(view).filter(
-    (node) => supportedLevelOf(node) >= sparesLevel && (triesOthers || spareOn(image, node)),
+    (node) => supportedLevelOf(node) >= newestLevel && (triesOthers || spareOn(image, node)),
   );
   const isComplete = (node: Node) => spareOn(image, node)?.IsComplete === true;
   const criteria: typeof preferences = [

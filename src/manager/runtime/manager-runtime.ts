@@ -1,4 +1,4 @@
-import { MigratingStore } from '../../migrations/migrating-store.js';
+import { type MigratingOptions, MigratingStore } from '../../migrations/migrating-store.js';
 import { type RPCServices, type ServiceName, serviceDefinition } from '../../model/encoding/rpc.js';
 import { messageOf } from '../../model/errors.js';
 import { runtimeOf } from '../../model/runtime.js';
@@ -66,7 +66,7 @@ export interface ClusterPort extends ServiceHost {
   closeUnauthorized(): void;
 }
 
-export interface ManagerOptions extends NodeConnectionsOptions {
+export interface ManagerOptions extends NodeConnectionsOptions, MigratingOptions {
   /** This manager's membership of the Raft group, replicating the state machine. */
   openRaft: (stateMachine: LeveledStateMachine) => Promise<OpenedRaft>;
   /** The managers' services are mounted on it. */

@@ -67,9 +67,9 @@ export interface ClosedVolumes {
 
 /** Whether a removed volume could not be restored, and is still in the trash. Its tasks wait until it is restored, or deleted. */
 export function isFailedReturn(view: View, { Phase, Kind, FromNodeID, CopyID }: VolumeChange): boolean {
+  if (Phase !== 'failed' || Kind !== 'promotion' || FromNodeID !== '') return false;
   const copy = view.get('VolumeCopy', CopyID);
-  const isInTrash = copy !== undefined && isRemovedVolume(copy) && !copy.IsDiscarded;
-  return isInTrash && Phase === 'failed' && Kind === 'promotion' && FromNodeID === '';
+  return copy !== undefined && isRemovedVolume(copy) && !copy.IsDiscarded;
 }
 
 export function closedVolumes(view: View): ClosedVolumes[] {

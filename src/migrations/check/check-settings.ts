@@ -23,7 +23,7 @@ export const rewriteRules = "must match the published port, not a container's po
 const addRules =
   'For each such rule, insert one (iptables -I) for the published port ON EVERY NODE, and save it: only the node that a client connects to will check its rules. Then:';
 export const removeRules = 'Afterwards, delete the old rules.';
-const checkProxy =
+export const checkProxy =
   'ACME servers, receivers, S3 repositories, registries and external CAs must be reachable through that proxy, or listed in NO_PROXY';
 const listProxies =
   "grep -iz '^https\\?_proxy=' /proc/$(systemctl show --value -p MainPID shoal)/environ | xargs -0 -n 1";

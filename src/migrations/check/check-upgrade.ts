@@ -4,8 +4,8 @@ import type { SwarmInfo } from '../../cli/system/swarm-info.js';
 import type { ServerVersion } from '../../cli/system/version.js';
 import type { EventPage } from '../../model/events/cluster-event.js';
 import { checkSettings, obstacle } from './check-settings.js';
-import { type CheckContext, type CheckedCluster, listTables } from './inspect-nodes.js';
-import { askDoctor, unknownSourcesIn } from './tunnel-sources.js';
+import { confirm } from './confirmations.js';
+import type { CheckContext, CheckedCluster } from './inspect-nodes.js';
 
 export interface UpgradeCheck {
   /** The version of the running daemon. */
@@ -40,10 +40,8 @@ export async function checkUpgrade(context: CheckContext): Promise<UpgradeCheck>
       const { obstacles, changes } = await checkSettings(context, cluster);
       return found(obstacles, changes);
     }
-    if (!isPrevious(running) || Swarm.LocalNodeState === 'inactive') return found([]);
-    if (Swarm.LocalNodeState === 'locked')
-      return found([obstacle('The cluster cannot be checked while this manager is locked:', '$ shoal swarm unlock')]);
-    return found(await checkWorker(context));
+    const locked = obstacle('The cluster cannot be checked while this manager is locked:', '$ shoal swarm unlock');
+    return found(isPrevious(running) && Swarm.LocalNodeState === 'locked' ? [locked] : []);
   } catch (thrown) {
     if (!(thrown instanceof DaemonError)) throw thrown;
     // A later daemon has migrated its cluster already.
@@ -60,15 +58,19 @@ function oldNodes({ Nodes }: CheckedCluster): string[] {
   );
 }
 
-/** A worker cannot ask for the cluster's settings, but its nftables chains show those that it follows. */
-async function checkWorker(context: CheckContext): Promise<string[]> {
-  const tables = context.runOnNode && (await listTables(context.runOnNode));
-  return !tables || tables.includes('chain tunnel_input {') ? [] : unknownSourcesIn(await askDoctor(context));
+/** Spares the new daemon the checks that the upgrade has done, or that were forced. It does not follow from another manager's version that they were. */
+export async function confirmUpgrade(
+  stateDirectory: string,
+  { changes }: UpgradeCheck,
+  isForced = false,
+): Promise<void> {
+  await confirm(stateDirectory, 'firewall');
+  if (isForced || changes.length > 0) await confirm(stateDirectory, 'cluster');
 }
 
 /** `isInstalled`: the new files have replaced those of the running daemon. `override`: how to upgrade anyway. */
 export function upgradeRefusal({ running, obstacles }: UpgradeCheck, isInstalled: boolean, override: string): CliError {
-  const reinstall = `Install ${running} on this node again before anything restarts its daemon: at its start, the new version checks only this node's firewall rules.`;
+  const reinstall = `Install ${running} on this node again before anything restarts its daemon: the new version may refuse to start.`;
   const lines = [
     `The upgrade was stopped before it changed the cluster. For the steps below, use the client of ${previousRelease} on a manager.`,
     ...obstacles,

@@ -1,23 +1,15 @@
 // A node's own rules in DOCKER-USER, which a cluster with the defaults of 0.3 has matched against the ports of containers. The check on the first
 // manager covers all nodes, but it can be forced or bypassed. So each node is also checked when it changes its version, and only a file overrides that.
 import { existsSync } from 'node:fs';
-import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { tryRun } from '../../lab/run.js';
 import { ShoalError } from '../../model/errors.js';
-import { quoteShellWord } from '../../model/shell-words.js';
 import { obstacle, removeRules, rewriteRules } from './check-settings.js';
+import { commandToConfirm, isConfirmed } from './confirmations.js';
 import { listTables, type RunOnNode, readOwnRules } from './inspect-nodes.js';
 
-const checkedFile = (stateDirectory: string): string => join(stateDirectory, 'firewall-checked');
 export const refusedFile = (stateDirectory: string): string => join(stateDirectory, 'firewall-refused');
 export const isMember = (stateDirectory: string): boolean => existsSync(join(stateDirectory, 'node.json'));
-
-/** Ends the checks of this node. A full disk must not stop its daemon, or its upgrade. */
-export async function markRulesChecked(stateDirectory: string): Promise<void> {
-  await writeFile(checkedFile(stateDirectory), '', { mode: 0o600, flag: 'wx' }).catch(() => {});
-  await rm(refusedFile(stateDirectory)).catch(() => {});
-}
 
 export interface RulesAtRisk {
   refusal: ShoalError;
@@ -27,7 +19,7 @@ export interface RulesAtRisk {
 
 /** Undefined if this version cannot open a port that the node's rules protect, or the owner has confirmed them. */
 export async function findRulesAtRisk(stateDirectory: string, runOnNode: RunOnNode): Promise<RulesAtRisk | undefined> {
-  if (existsSync(checkedFile(stateDirectory))) return undefined;
+  if (isConfirmed(stateDirectory, 'firewall')) return undefined;
   const rules = await readOwnRules(runOnNode);
   if (rules.length === 0) return undefined;
   const tables = await listTables(runOnNode);
@@ -39,7 +31,7 @@ export async function findRulesAtRisk(stateDirectory: string, runOnNode: RunOnNo
     "Copy each rule that names a container's port or address, with the same source, target and order, ON EVERY NODE, and save it. In the copy, replace --dport and -d with this match, which both versions obey:",
     '-m conntrack --ctdir ORIGINAL --ctorigdstport PUBLISHED_PORT',
     'When the rules are right, confirm that on this node only. The new daemon does not start without it:',
-    `$ touch ${quoteShellWord(checkedFile(stateDirectory))}`,
+    commandToConfirm(stateDirectory, 'firewall'),
     `Then repeat the upgrade, or start the daemon. ${removeRules}`,
   );
   const isCertain = tables !== '' || existsSync(refusedFile(stateDirectory));

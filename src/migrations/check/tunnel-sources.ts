@@ -2,11 +2,11 @@ import { oneLine } from '../../cli/base/output/table.js';
 import type { Diagnosis } from '../../model/types.js';
 import type { CheckContext, CheckedCluster } from './inspect-nodes.js';
 
-export const askDoctor = ({ client }: CheckContext, node?: string): Promise<Diagnosis> =>
+const askDoctor = ({ client }: CheckContext, node?: string): Promise<Diagnosis> =>
   client.post('/shoal/doctor', { query: { node } });
 
 /** Packets that the tunnel accepts now, and would drop. Those that it drops already are no notes, but errors. */
-export function unknownSourcesIn({ Notes }: Diagnosis): string[] {
+function unknownSourcesIn({ Notes }: Diagnosis): string[] {
   return Notes.filter(({ Code }) => Code === 'tunnel-source-unknown').map(({ Node, Fix }) =>
     oneLine(
       `${Node} would be cut off: NAT gives its VXLAN packets a source address that it neither has nor advertises. ${Fix}`,

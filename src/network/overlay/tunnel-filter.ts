@@ -22,7 +22,7 @@ export function withTunnelFilter(
   { foreign, foreignBridgeOf }: ObservedState,
 ): Ruleset {
   const self = peers.get(nodeID);
-  if (self === undefined) return rules;
+  if (!self?.AcceptsOnlyNodes) return rules;
   const uplink = foreignBridgeOf(localAddress ?? self.Address);
   const engineBridges = foreign.flatMap(({ name }) => (isEngineBridge(name) && name !== uplink ? quoted(name) : []));
   const sets = new Map(rules.sets)
@@ -51,7 +51,7 @@ export function withTunnelFilter(
 /** What keeps other hosts out of the tunnel while another program has deleted those rules. */
 export function tunnelPolicies(topology: NetworkTopology, nodeID: string): ForwardPolicy[] {
   const self = topology.peers.get(nodeID);
-  if (self === undefined) return [];
+  if (!self?.AcceptsOnlyNodes) return [];
   const sources = new Set(requiresEncryption(self) ? [] : otherPeers(topology, nodeID).flatMap(tunnelSourcesOf));
   const policy = (action: ForwardPolicy['action'], from: string, mark = ''): ForwardPolicy => ({
     selector: `src ${from} dst 0.0.0.0/0 proto udp dport ${self.DataPathPort}`,

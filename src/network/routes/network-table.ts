@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { previousNodesMatchTaskPort } from '../../migrations/task-port-match.js';
+import { isPreviousNode, previousNodesMatchTaskPort } from '../../migrations/task-port-match.js';
 import { clusterSetting } from '../../model/labels/cluster-setting.js';
 import { trafficOptions } from '../../model/labels/label-table.js';
 import { dataPathAddressOf, dataPathPortOf } from '../../model/network/data-path.js';
@@ -81,6 +81,8 @@ export class NetworkTable implements NetworkTopology {
   private readonly nonPeers = new Map<string, string[]>();
   /** Nodes learn each phase of node encryption from their peers, even without services. It stays true, so that they also learn of its end. */
   hasUsedEncryption = false;
+  /** Such a node may need its peer entry, even without services, to learn what its firewall rules have matched. */
+  readonly previousNodeIDs = new Set<string>();
   private readonly serviceTable = new NetworkServiceTable();
   private readonly owners = new Map<string, Owner>();
 
@@ -127,14 +129,11 @@ export class NetworkTable implements NetworkTopology {
     return this.serviceTable.takeChanges();
   }
 
-  /** An upgraded node asks its peer entry what its firewall rules have matched, even without services. */
-  get hasFormerFirewallMatch(): boolean {
-    return previousNodesMatchTaskPort(this.view.cluster());
-  }
-
   private setPeer(id: string, node: Node | undefined, changes: NetworkChanges): void {
     put(this.peers, id, node && peerOf(node, this.view.cluster()), changes.peers);
     this.hasUsedEncryption ||= Boolean(this.view.cluster()?.NodeEncryption);
+    if (node && isPreviousNode(node)) this.previousNodeIDs.add(id);
+    else this.previousNodeIDs.delete(id);
     const reported = this.peers.has(id) ? [] : (node?.Description?.HostNetwork?.Addresses ?? []);
     const addresses = reported.filter((address) => parseIPv4(address) !== undefined);
     if (isDeepStrictEqual(addresses, this.nonPeers.get(id) ?? [])) return;
@@ -255,7 +254,7 @@ export function peerOf(
     EncryptionEpoch,
     TunnelSubnets: knownTunnelSubnets(cluster),
     OtherAddresses,
-    // These two are for nodes of the previous release, and for the check of one that is upgraded.
+    // Managers of the previous release may say otherwise.
     FirewallMatchesPublishedPort: !previousNodesMatchTaskPort(cluster),
     AcceptsOnlyNodes: true,
     ...(cluster?.NodeEncryption && {

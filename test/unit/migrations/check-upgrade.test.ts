@@ -24,7 +24,6 @@ class PlayedDaemon {
   /** What the script prints on this node, and on the worker. */
   outputs = { own: clean, worker: clean };
   jobState = 'complete';
-  chains = '';
   labels = {};
   notes: object[] = [];
   readonly requests: string[] = [];
@@ -64,7 +63,7 @@ class PlayedDaemon {
       sleep: async (delay_ms) => {
         this.#now_ms += delay_ms;
       },
-      runOnNode: async (_command, args) => ({ stdout: args[1]!.includes('nft --') ? this.chains : this.outputs.own }),
+      runOnNode: async () => ({ stdout: this.outputs.own }),
     });
   }
 }
@@ -166,15 +165,6 @@ describe('the check before an upgrade', () => {
         assert.equal(text.includes('--confirm tunnel-sources'), daemon.worker.IsDown);
       });
     }
-  });
-
-  it('stops a worker for its NAT only while it follows the old setting', async () => {
-    daemon.swarm.ControlAvailable = false;
-    daemon.notes = [natNote];
-    daemon.chains = 'table ip shoal {\n}';
-    assert.match(await obstacles(), /^w1 would be cut off/);
-    daemon.chains = 'table ip shoal {\n\tchain tunnel_input {\n}\n}';
-    assert.equal(await obstacles(), '');
   });
 
   it('does not examine the settings again once another manager has migrated them', async () => {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { volumeTrash } from '../../../src/features/volume-data/trash/source.js';
+import { checkState } from '../../../src/migrations/check/check-state.js';
 import { planMigration } from '../../../src/migrations/plan-migration.js';
 import { newestLevel, previousLevel } from '../../../src/model/feature-level.js';
 import { objectKinds } from '../../../src/store/kinds.js';
@@ -31,6 +32,10 @@ for (const format of readdirSync(fixturesDirectory).filter((name) => /^(format|l
         const service = after.get('Service', ID)!;
         assert.deepEqual([service.Spec!.TaskTemplate, service.SpecVersion], [Spec!.TaskTemplate, SpecVersion]);
       }
+    });
+
+    it('needs no confirmation from the owner', async () => {
+      checkState((await migrate(newestLevel)).before, fixturesDirectory, {});
     });
 
     it('has its old copies of volumes in the trash, with the dates that they had', async () => {

@@ -13,6 +13,7 @@ describe('the first upgraded manager', () => {
   let store: MigratingStore;
   /** Runs while the next entry is on its way to the leader. */
   let meanwhile: (() => void) | undefined;
+  let checkMigration: (() => void) | undefined;
   const setCluster = (fields: ClusterInit) => {
     const Action = local.store.cluster() ? 'update' : 'create';
     local.commit({ Operations: [{ Action, Cluster: { ID: 'c', ...local.store.cluster(), ...fields } }] });
@@ -21,7 +22,7 @@ describe('the first upgraded manager', () => {
   const origins = () => proposed.map(({ Origin }) => Origin);
   const plan = () => store.propose({ Origin: 'reconcile', Operations: [] });
   beforeEach(() => {
-    [local, proposed] = [new LocalProposer(), []];
+    [local, proposed, checkMigration] = [new LocalProposer(), [], undefined];
     const propose = (transaction: TransactionInit) => {
       meanwhile?.();
       meanwhile = undefined;
@@ -31,6 +32,7 @@ describe('the first upgraded manager', () => {
     store = new MigratingStore({ propose, read: async () => local.store }, local.store, {
       clock: systemClock,
       log: createLogger({ silent: true }),
+      checkMigration: () => checkMigration?.(),
     });
   });
 
@@ -45,6 +47,13 @@ describe('the first upgraded manager', () => {
       proposed[0]!.Activity!.Attributes!.message!,
       /defaults of Shoal 0\.3.*connection-hold from "0s" to "2m".*DOCKER-USER/s,
     );
+  });
+
+  it('writes nothing, and serves no read, while its check refuses the state', async () => {
+    setCluster(oldDefaults);
+    checkMigration = () => assert.fail('refused');
+    for (const call of [plan, () => store.read()]) await assert.rejects(call(), /refused/);
+    assert.deepEqual(proposed, []);
   });
 
   it('migrates again if a manager of the previous release goes back to old defaults', async () => {

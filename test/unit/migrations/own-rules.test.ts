@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { checkRulesAtStart } from '../../../src/migrations/check/check-at-start.js';
-import { checkOwnRules, markRulesChecked } from '../../../src/migrations/check/own-rules.js';
+import { checkAtStart } from '../../../src/migrations/check/check-at-start.js';
+import { confirm } from '../../../src/migrations/check/confirmations.js';
+import { checkOwnRules } from '../../../src/migrations/check/own-rules.js';
 import { complete } from '../../../src/model/encoding/codec.js';
 import { levelLabel, previousLevel } from '../../../src/model/feature-level.js';
 
@@ -24,7 +25,7 @@ describe("the check of a node's own firewall rules", () => {
 
   it("refuses while they see the task's port, until the owner confirms them", async () => {
     await assert.rejects(check(oldTable, own), /--dport 80.*--ctorigdstport.*\$ touch \S+firewall-checked/s);
-    await markRulesChecked(directory);
+    await confirm(directory, 'firewall');
     await check(oldTable, own);
   });
 
@@ -43,11 +44,14 @@ describe("the check of a node's own firewall rules", () => {
     const routes = (FirewallMatchesPublishedPort?: boolean) =>
       complete('Routes', { Peers: [{ FirewallMatchesPublishedPort }] });
 
+    const start = (tables: string) => checkAtStart(directory, async () => {}, node(tables, own));
+
     it("refuses at once if Shoal's table shows that they see the task's port", () =>
-      assert.rejects(checkRulesAtStart(directory, node(oldTable, own)), /--dport 80/));
+      assert.rejects(start(oldTable), /--dport 80/));
 
     it('counts as a previous node after a reboot, until a manager says that they see the published port', async () => {
-      const pending = (await checkRulesAtStart(directory, node('', own)))!;
+      const pending = (await start('')).rulesCheck!;
+      assert.ok(pending.admits({ Peers: [] }, assert.fail));
       assert.equal(pending.labels()[levelLabel], String(previousLevel));
       let passes = 0;
       for (const matches of [true, false]) assert.ok(pending.admits(routes(matches), () => passes++));
@@ -57,15 +61,12 @@ describe("the check of a node's own firewall rules", () => {
     for (const when of ['after a reboot', 'when it joins'])
       it(`applies no routes ${when}, if a manager says that they see the task's port`, async () => {
         if (when === 'when it joins') rmSync(join(directory, 'node.json'));
-        const pending = (await checkRulesAtStart(directory, node('', own)))!;
-        for (const matches of [undefined, true]) assert.ok(!pending.admits(routes(matches), assert.fail));
-        await assert.rejects(pending.refused, /--dport 80/);
+        const { rulesCheck, refused } = await start('');
+        assert.ok(rulesCheck!.admits({ Peers: [] }, assert.fail), 'a cluster without routes has nothing to expose');
+        for (const matches of [undefined, true]) assert.ok(!rulesCheck!.admits(routes(matches), assert.fail));
+        await assert.rejects(refused, /--dport 80/);
         writeFileSync(join(directory, 'node.json'), '{}');
-        await assert.rejects(
-          checkRulesAtStart(directory, node('', own)),
-          /--dport 80/,
-          'the next start refuses at once',
-        );
+        await assert.rejects(start(''), /--dport 80/, 'the next start refuses at once');
       });
   });
 });

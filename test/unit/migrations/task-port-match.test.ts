@@ -26,6 +26,10 @@ describe('what the rules in DOCKER-USER match on nodes of the previous release',
     assert.deepEqual([last.notes, planMigration(first.view, first.time, previousLevel).operations], [[], []]);
   });
 
+  it("stays the task's port for a node that reports no level, as those before 0.5.0 may", () => {
+    assert.ok(previousNodesMatchTaskPort(migrations('0.3', 0).last.view.cluster()));
+  });
+
   it('is forgotten when the last such node is upgraded', () => {
     const { last } = migrations('0.3', previousLevel);
     assert.deepEqual(forgetTaskPortMatch(last.view, last.time), []);

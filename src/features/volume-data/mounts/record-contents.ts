@@ -1,10 +1,11 @@
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
+import { contentsOfVolume } from '../../../manager/volumes/service-data.js';
 import { complete } from '../../../model/encoding/codec.js';
 import type { OperationInit, Service, Volume, VolumeLocation } from '../../../model/types.js';
 import { imageIdentitiesOf } from '../../../model/volume/kept-volumes.js';
 import type { View } from '../../../store/view.js';
 import { engineNameOf, implicitLocations, type MountPlan, trackMounts, volumeAt } from './track-mounts.js';
-import { contentsOfVolume, latestTasksOf } from './writable-mounts.js';
+import { latestTasksOf } from './writable-mounts.js';
 
 /** The steps that record a service's managed directories and anonymous volumes, in order. All is on record once none returns an operation. */
 export function recordingSteps(planning: MountPlan): ((service: Service) => OperationInit[])[] {

@@ -5,6 +5,7 @@ import { changesUnderWay, replicaOf } from '../../../manager/volumes/changes.js'
 import { hasOtherMountAt, tracksData } from '../../../manager/volumes/implicit-mounts.js';
 import { backupsOfVolume, mustNotStartEmpty } from '../../../manager/volumes/lost-data.js';
 import { hasRun, writeLocation } from '../../../manager/volumes/replica-data.js';
+import { contentsOfVolume } from '../../../manager/volumes/service-data.js';
 import { volumePlacementOf } from '../../../model/service/local-volumes.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import { trashExpiryOf } from '../../../model/trash.js';
@@ -29,7 +30,7 @@ import { mayRun } from '../changes/group.js';
 import { mayLeaveBehind, stopBeforeLeaving } from './empty-volumes.js';
 import { MountIndex } from './mount-index.js';
 import { engineNameOf, implicitLocations, type MountPlan, volumeAt } from './track-mounts.js';
-import { contentsOfVolume, latestTasksOf, writableMountsOf } from './writable-mounts.js';
+import { latestTasksOf, writableMountsOf } from './writable-mounts.js';
 
 // Shoal deletes the data of an anonymous volume only as a copy in the trash that has expired.
 

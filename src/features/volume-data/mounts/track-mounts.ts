@@ -3,6 +3,7 @@ import { replicaOf } from '../../../manager/volumes/changes.js';
 import { hostDirectoriesOf, usesDirectory } from '../../../manager/volumes/host-directories.js';
 import { hasOtherMountAt } from '../../../manager/volumes/implicit-mounts.js';
 import { dataOfTask, volumeLocationID, volumeOfData, writeLocation } from '../../../manager/volumes/replica-data.js';
+import { contentsOfVolume } from '../../../manager/volumes/service-data.js';
 import { stackLabel, stackOf } from '../../../model/service/stack-label.js';
 import type {
   OperationInit,
@@ -27,13 +28,7 @@ import { backupLabelsOf } from '../backups/settings.js';
 import { copiesAskedBy } from '../standby/settings.js';
 import { hasWorkEnded } from '../work/states.js';
 import { directoryAlias } from './project-directories.js';
-import {
-  contentsOfVolume,
-  latestTasksOf,
-  stableNameOf,
-  type WritableMount,
-  writableMountsOf,
-} from './writable-mounts.js';
+import { latestTasksOf, stableNameOf, type WritableMount, writableMountsOf } from './writable-mounts.js';
 
 /** A copy's volume has a prefix too, and is a directory, whose name has at most 255 bytes. */
 const nameLength_max = 200;

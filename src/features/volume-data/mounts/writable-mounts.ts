@@ -4,7 +4,6 @@ import type { Service, Task } from '../../../model/types.js';
 import { anonymousVolumeName } from '../../../model/volume/aliases.js';
 import type { View } from '../../../store/view.js';
 
-export { contentsOfVolume } from '../../../manager/volumes/service-data.js';
 export type WritableMount = DataMount;
 
 export const writableMountsOf = (view: View, task: Task): DataMount[] =>

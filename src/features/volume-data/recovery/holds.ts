@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { managedDirectoriesOf } from '../../../manager/volumes/host-directories.js';
 import { currentData, writeLocation } from '../../../manager/volumes/replica-data.js';
-import { futureTask } from '../../../manager/volumes/service-data.js';
+import { contentsOfVolume, futureTask } from '../../../manager/volumes/service-data.js';
 import { namedMountsOf } from '../../../manager/volumes/task-volumes.js';
 import { isSharedByHand } from '../../../manager/volumes/unfit-nodes.js';
 import { isRehearsal, recoveryLabels } from '../../../model/recovery.js';
@@ -18,7 +18,7 @@ import type { View } from '../../../store/view.js';
 import { backupLabels, optedOut } from '../backups/labels.js';
 import { isUnmanagedDirectory, labelledDirectory } from '../mounts/aliased-volumes.js';
 import { leftOutMounts } from '../mounts/left-out.js';
-import { contentsOfVolume, writableMountsOf } from '../mounts/writable-mounts.js';
+import { writableMountsOf } from '../mounts/writable-mounts.js';
 import { isStillLost, replacementOf } from './progress.js';
 
 /** Holds the services that nothing else keeps from starting on an empty mount; or, in a rehearsal, on the real cluster's network storage. */

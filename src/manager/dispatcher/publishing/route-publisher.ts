@@ -32,8 +32,8 @@ export class RoutePublisher {
    * message to every other one, and an answer.
    */
   private get needsPeers(): boolean {
-    const { networks, hasUsedEncryption, hasFormerFirewallMatch } = this.networks;
-    return this.routes.size > 0 || networks.size > 0 || hasUsedEncryption || hasFormerFirewallMatch;
+    const { networks, hasUsedEncryption, previousNodeIDs } = this.networks;
+    return this.routes.size > 0 || networks.size > 0 || hasUsedEncryption || previousNodeIDs.size > 0;
   }
 
   /** The entries of each node's tables. */

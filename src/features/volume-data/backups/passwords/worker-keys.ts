@@ -4,7 +4,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type Controller, type FeatureController, transactionsOf } from '../../../../manager/controllers/controller.js';
 import { updateIfUnchanged } from '../../../../manager/replicated-store/optimistic-updates.js';
-import { featureLevelOf } from '../../../../model/feature-level.js';
+import { featureLevelOf, newestLevel } from '../../../../model/feature-level.js';
 import { newID } from '../../../../model/ids.js';
 import type { Random } from '../../../../model/random.js';
 import { isRehearsal } from '../../../../model/recovery.js';
@@ -19,15 +19,12 @@ import { isOldPassword } from './old-passwords.js';
 
 export const workerKeyAction = 'add-worker-key';
 
-/** From this feature level on, every leader adds the keys. */
-const workerKeysLevel = 7;
-
 /** Whether the repository's password may decrypt a backup of the cluster's state, also an earlier one. A service may name it too, or a copy of it. */
 export function hasStatePassword(view: View, { PasswordSecretID }: BackupRepository): boolean {
   const own = view.get('Secret', PasswordSecretID)?.Spec?.Data;
   const { password, passphrase } = clusterBackupSettings(view.cluster()?.Spec?.Labels);
   const lastUsedID = view.get('VolumeBackup', stateName)?.LastGood?.Repository?.PasswordSecretID;
-  if (!own || !(password ?? lastUsedID) || featureLevelOf(view.cluster()) < workerKeysLevel) return false;
+  if (!own || !(password ?? lastUsedID) || featureLevelOf(view.cluster()) < newestLevel) return false;
   return [...view.list('Secret')]
     .filter(
       ({ ID, Spec }) => ID === lastUsedID || [password, passphrase].includes(Spec!.Name) || isOldPassword(Spec!.Name),

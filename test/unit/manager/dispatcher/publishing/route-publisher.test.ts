@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { RoutePublisher } from '../../../../../src/manager/dispatcher/publishing/route-publisher.js';
 import { complete } from '../../../../../src/model/encoding/codec.js';
+import { buildLabels, newestLevel, previousLevel } from '../../../../../src/model/feature-level.js';
 import type { OperationInit, ServiceInit } from '../../../../../src/model/types.js';
 import { ipv4Ruleset } from '../../../../../src/network/kernel/nft-rules.js';
 import { DesiredRoutes } from '../../../../../src/network/routes/desired-routes.js';
@@ -36,6 +37,16 @@ describe('addresses of other nodes', () => {
       commit(node(at));
       assert.equal(news.takeChanges(), undefined);
     }
+    assert.deepEqual(news.all().Peers, []);
+  });
+
+  it('are sent without such traffic while a node reports the previous level, and so may wait for them', () => {
+    const report = (level: number) =>
+      commit({ Action: 'observe', Node: { ID: 'n1', Description: { Engine: { Labels: buildLabels(level) } } } });
+    commit(node(1));
+    report(previousLevel);
+    assert.deepEqual(peers(), ['n1']);
+    report(newestLevel);
     assert.deepEqual(news.all().Peers, []);
   });
 
