@@ -224,7 +224,7 @@ describe('the check before an upgrade, in a cluster of 0.5.0 with the defaults o
   });
 
   describe('where the advice adopts the defaults of 0.5', () => {
-    useCluster();
+    const lab = useCluster();
 
     it('stops for a NAT that replaces the source of tunnel packets', async () => {
       const chain = 'type filter hook postrouting priority 300; udp dport 4789 ip saddr set 10.99.0.77;';
@@ -233,12 +233,14 @@ describe('the check before an upgrade, in a cluster of 0.5.0 with the defaults o
       await shell(worker, 'nft delete table ip own');
     });
 
-    it('stops for a wide allow list, until its advice is followed', async () => {
+    it('stops for a wide allow list and a port that bypasses it, until its advice is followed', async () => {
       await shell(manager, 'shoal service update -d --label-add shoal.http.allow=10.0.0.0/8 web');
       const refusal = await refusalOf(manager);
       assert.match(refusal, /An IP allow list/);
+      assert.match(refusal, /^web publishes a port to everyone/m);
       await followAdvice(refusal);
       await assertPasses();
+      assert.equal(await getFromClient(lab(), manager.address, 8080), undefined);
     });
   });
 

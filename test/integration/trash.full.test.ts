@@ -19,6 +19,7 @@ services:
     image: shoal/web:1
     stop_grace_period: 1s
     ports: ["8080:80"]
+    volumes: ["/anonymous"]
     deploy: { placement: { constraints: [node.hostname==node1] } }
 volumes: { data: {} }
 secrets: { password: { file: password } }
@@ -58,6 +59,7 @@ describe('the trash on real engines', function () {
   });
 
   it("brings back a cluster that Dokploy's installer has replaced, and its worker reconnects", async () => {
+    await run("exec shop_web sh -c 'echo kept >/anonymous/file'");
     await dockerOutput(manager(), 'swarm', 'leave', '--force');
     await dockerOutput(manager(), 'swarm', 'init', '--advertise-addr', manager().address);
     assert.notEqual((await docker(manager(), 'cluster', 'secret', 'inspect', 'shop_password')).code, 0);
@@ -65,5 +67,6 @@ describe('the trash on real engines', function () {
     for (const line of commandIn(stderr).split(' && ')) await run(line.replace('shoal ', ''));
     await nodesReady(manager(), 2);
     await awaitStack();
+    assert.equal(await run('exec shop_web cat /anonymous/file'), 'kept\n');
   });
 });

@@ -1,6 +1,9 @@
 // The first manager with this version gives the whole cluster the defaults of 0.5. The running 0.5.0 knows what that would change.
 import { oneLine } from '../../cli/base/output/table.js';
+import type { RouteRow } from '../../features/https/api/answers.js';
 import { abbreviatedList } from '../../model/node/node-names.js';
+import { isEveryAddress, portLabelNames, publishedAddresses } from '../../model/service/shoal-labels.js';
+import type { ServiceSpec } from '../../model/types.js';
 import { removedSettings } from '../former-settings.js';
 import {
   type CheckContext,
@@ -25,6 +28,7 @@ const addRules =
 export const removeRules = 'Afterwards, delete the old rules.';
 export const checkProxy =
   'ACME servers, receivers, S3 repositories, registries and external CAs must be reachable through that proxy, or listed in NO_PROXY';
+const guardSteps = ['passwords', 'forward-auth', 'allowed', 'allowed-sources'];
 const listProxies =
   "grep -iz '^https\\?_proxy=' /proc/$(systemctl show --value -p MainPID shoal)/environ | xargs -0 -n 1";
 const confirmFirewall = '$ shoal swarm update --firewall-match published-port --confirm firewall-match';
@@ -48,6 +52,7 @@ export async function checkSettings(context: CheckContext, cluster: CheckedClust
     if (isKept('outbound-proxy')) obstacles.push(...proxies(cluster, facts));
   }
   if (changes('tunnel-sources') && cluster.Nodes.length > 1) obstacles.push(...(await tunnelSources(context, cluster)));
+  obstacles.push(...(await unguardedPorts(context)));
   // Last, because their advice also applies all other defaults that 0.5.0 sees no obstacle to.
   obstacles.push(...(await dependentServices(context, plan)));
   const changed = [
@@ -104,6 +109,27 @@ async function dependentServices({ client }: CheckContext, { Kept }: FormerPlan)
     obstacles.push(obstacle(cause, ...reasons, 'Fix that, or accept it with:', confirm('bind-mount-placement')));
   }
   return obstacles;
+}
+
+/** Closing such a port replaces the service's tasks, and may lock out clients that only the owner knows. */
+async function unguardedPorts({ client }: CheckContext): Promise<string[]> {
+  const routes = await client.get<RouteRow[]>('/shoal/http-routes');
+  const guarded = routes.filter(({ Steps, Servers }) => !Servers && Steps.some((kind) => guardSteps.includes(kind)));
+  const services = guarded.length > 0 ? await client.get<{ Spec: ServiceSpec }[]>('/services') : [];
+  return services.flatMap(({ Spec: { Name, Labels = {}, EndpointSpec } }) => {
+    const open = (EndpointSpec?.Ports ?? []).filter(
+      (port) =>
+        port.Protocol === 'tcp' &&
+        isEveryAddress(publishedAddresses(Labels, port)) &&
+        guarded.some(({ ServiceName, Port }) => ServiceName === Name && Port === port.TargetPort),
+    );
+    if (open.length === 0) return [];
+    return obstacle(
+      `${Name} publishes a port to everyone, which bypasses the authentication or IP allow list of its route.`,
+      'Stop publishing it, or limit it to a private address or the nodes themselves:',
+      `$ shoal service update ${open.map((port) => `--label-add ${portLabelNames(port)[0]}=127.0.0.1`).join(' ')} ${Name}`,
+    );
+  });
 }
 
 const rulesShown_max = 5;

@@ -45,6 +45,7 @@ class PlayedDaemon {
       '/info': { Swarm: this.swarm },
       '/shoal/upgrade': { NodeID: 'm1-id', Nodes },
       '/shoal/settings/plan': this.plan,
+      '/shoal/http-routes': [],
       '/shoal/doctor': { Notes: this.notes, Checks: Nodes.map(({ Name }) => ({ Name: 'tunnel', From: Name, State })) },
       '/nodes': Nodes.map(({ ID }) => ({ ID, Spec: { Availability: 'active' } })),
       '/services': [{ Spec: { Name: 'db' } }],
@@ -77,7 +78,7 @@ describe('the check before an upgrade', () => {
 
   it('starts no job and no doctor in a cluster with the defaults of 0.5', async () => {
     assert.deepEqual(await daemon.check(), { running: '0.5.0', obstacles: [], changes: [] });
-    assert.equal(daemon.requests.at(-1), 'POST /shoal/settings/plan');
+    assert.deepEqual(daemon.requests.slice(-2), ['POST /shoal/settings/plan', 'GET /shoal/http-routes']);
   });
 
   it('stops for a daemon or a node that is older than 0.5.0, also after the first manager', async () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { routesBlockRollback } from '../../../../../src/features/https/planning.js';
 import { httpRoutesOf } from '../../../../../src/features/https/routes/http-routes.js';
+import * as planning from '../../../../../src/features/planning.js';
 import type { TaskStatusInit, TransactionInit } from '../../../../../src/model/types.js';
 import { buyCertificate } from '../../../../helpers/https/bought-certificates.js';
 import { ordered, RouteCluster } from '../../../../helpers/https/route-cluster.js';
@@ -45,7 +45,7 @@ describe('a change to a site that works', () => {
   });
   const blocksRollback = () => {
     const service = cluster.view.byName('Service', 'shop_web')!;
-    return routesBlockRollback(cluster.view, service, service.PreviousSpec!);
+    return Object.values(planning).some((one) => one.blocksRollback?.(cluster.view, service, service.PreviousSpec!));
   };
 
   it('is refused, also as a dry run, if clients would reject its certificate', async () => {
@@ -218,6 +218,16 @@ describe('a change to a site that works', () => {
         [htpasswdLine],
       );
     }
+  });
+
+  it('is not rolled back automatically to a Traefik router without its allow list', async () => {
+    await run('swarm update --http-labels traefik');
+    const office = { 'traefik.http.middlewares.office.ipallowlist.sourcerange': '203.0.113.0/24' };
+    const guarded = { ...router('Host(`a.test`)', 'office'), ...office };
+    for (const labels of [router('Host(`a.test`)'), guarded]) accepted(await deploy({ web: labels }));
+    assert.equal(blocksRollback(), true);
+    accepted(await deploy({ web: { ...guarded, 'traefik.http.routers.r.priority': '5' } }));
+    assert.equal(blocksRollback(), false);
   });
 
   it("is not rolled back automatically to a host that another stack's pattern serves now", async () => {
