@@ -180,6 +180,7 @@ export class Daemon implements Backend {
         return waitUntilFound(member, this.#dependencies.clock);
       }
       this.#current.rejectIfMember();
+      await this.#dependencies.beforeJoin?.();
       await waitUntilJoined(
         this.#current.setMember(await joinAsMember(this.#dependencies, this.#directory, this.#options, request)),
         this.#dependencies.clock,

@@ -40,6 +40,7 @@ export interface DaemonDependencies extends Runtime {
   probeWireGuard?: () => Promise<string>;
   /** Without it the leader asks nobody outside the cluster. */
   outside?: OutsideAccess;
+  beforeJoin?: () => Promise<void>;
   checkMigration?: ManagerOptions['checkMigration'];
   machine?: Backend['machine'];
   /** The same for every member of the daemon. */

@@ -10,7 +10,7 @@ import { createApiServer } from '../api/server.js';
 import * as features from '../features/daemon.js';
 import { createBackup } from '../manager/backup/create-backup.js';
 import { registryAuthOf } from '../manager/images/needed-images.js';
-import { checkAtStart } from '../migrations/check/check-at-start.js';
+import { StartChecks } from '../migrations/check/check-at-start.js';
 import { systemClock } from '../model/async/clock.js';
 import { StallTolerantClock } from '../model/async/stall-tolerant-clock.js';
 import { installedBuild } from '../model/build.js';
@@ -134,9 +134,8 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
   hardenProcess(log, limitations);
   raisePriority(log, limitations);
   const lock = await lockStateDirectory(resolve(options.stateDirectory));
-  const { refused, rulesCheck, checkMigration } = await checkAtStart(resolve(options.stateDirectory), () =>
-    awaitBoot(log),
-  );
+  const checks = new StartChecks(resolve(options.stateDirectory));
+  await checks.atStart(() => awaitBoot(log));
   const stopping = stopSignal();
   handleUncaughtErrors(log, () => {
     log.once('finish', () => process.exit(1));
@@ -189,7 +188,8 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
       diagnose: startedFeatures.find((one) => one.diagnose)?.diagnose,
     },
     prepareRaft,
-    checkMigration,
+    beforeJoin: () => checks.beforeJoin(),
+    checkMigration: (view) => checks.beforeMigration(view),
     openRaft: (place) => openRaft(place, runtimeOf(runtime, 'raft'), electionTimeout_ms),
     startWorker: (place) =>
       startLocalWorker(place, {
@@ -218,7 +218,7 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
         },
         hostname: options.hostname || hostname(),
         labels: options.labels,
-        rulesCheck,
+        rulesCheck: checks.rulesCheck,
         genericResources: options.genericResources,
         publishAddress: options.publishAddress,
         apiPorts: [...hosts, monitoringAddress, dashboard].flatMap((one) => (one && 'port' in one ? one.port : [])),
@@ -279,7 +279,7 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
     notifyReady(log);
     void logEngineVersion(engine, engineSocket(), log);
     await started;
-    const signal = await Promise.race([stopping, refused]);
+    const signal = await Promise.race([stopping, checks.refused]);
     log.info('stopping', { signal });
   } finally {
     const shutsDown = await isMachineStopping();

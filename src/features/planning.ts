@@ -1,5 +1,5 @@
 // What features contribute to the planning of tasks: a `FeaturePlanning` each.
-export { dataGuardPlanning } from './data-guard/unattended-losses.js';
+export { dataGuardPlanning } from './data-guard/opened-routes.js';
 export { httpPlanning } from './https/planning.js';
 export { imageUpdatePlanning } from './image-updates/planning.js';
 export { probePlanning } from './releases/probe/planning.js';

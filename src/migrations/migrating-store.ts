@@ -8,7 +8,7 @@ import type { View } from '../store/view.js';
 import { mayNeedMigration, planMigration } from './plan-migration.js';
 
 export interface MigratingOptions {
-  /** Throws if the state must stay as it is. This manager can then neither read nor write it. */
+  /** Throws if the state that this manager first finds must stay as it is. It can then neither read nor write it. */
   checkMigration?: ((view: View) => void) | undefined;
 }
 
@@ -55,7 +55,7 @@ export class MigratingStore implements ReplicatedStore {
     const { clock, log, checkMigration } = this.#runtime;
     const view = await this.#store.read();
     if (!mayNeedMigration(view)) return;
-    checkMigration?.(view);
+    if (this.#migrated === undefined) checkMigration?.(view);
     const migration = planMigration(view, timestamp(clock), previousLevel);
     if (migration.operations.length > 0) {
       for (const transaction of migration.transactions()) await this.#store.propose(transaction);

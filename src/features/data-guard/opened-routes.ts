@@ -1,10 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
+import type { FeaturePlanning } from '../../manager/reconcile/feature-planning.js';
 import type { HttpRoute, Service } from '../../model/types.js';
 import { routesOfBoth } from '../https/admission/outages.js';
 import { guardsOf } from '../https/routes/bypassed-guards.js';
 import { declaredRoutes } from '../https/routes/declared-routes.js';
 import { portsBypassing } from '../https/routes/unguarded-ports.js';
-import type { DataChange, DataLoss } from './data-change.js';
+import { type DataChange, type DataLoss, viewAfter } from './data-change.js';
 
 /** Labels that may keep visitors out. */
 const guardLabels = /^(?:shoal\.http\.(?:.*\.)?(?:passwords|allow|forward-auth)|traefik\.http\..*middlewares\b.*)$/i;
@@ -73,3 +74,11 @@ function successorOf({ Hosts, Match }: HttpRoute, routes: readonly HttpRoute[]):
   const candidates = samePath.length > 0 ? samePath : ofHost.filter((one) => !one.Match);
   return candidates.find((one) => guardsOf(one).length > 0) ?? candidates[0];
 }
+
+/** A failed update pauses if its rollback would serve a route without its guards, as it can with Traefik's labels. */
+export const dataGuardPlanning: FeaturePlanning = {
+  blocksRollback(before, service, Spec) {
+    const after = viewAfter(before, [{ Action: 'update', Service: { ...service, Spec } }]);
+    return openedRoutes({ before, after }, [service]).length > 0;
+  },
+};

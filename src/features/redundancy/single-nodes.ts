@@ -19,7 +19,7 @@ const forAdmins = (view: View, Remedy: string, Command: string) =>
 
 export function singleManager(view: View, nodes: readonly Node[]): Problem | undefined {
   const all = nodes.filter(({ Spec }) => Spec?.Role === 'manager');
-  const up = all.filter(({ Status }) => !hasReason(Status, 'node-silent', 'machine-state'));
+  const up = all.filter(({ Status }) => !hasReason(Status, 'node-silent', 'machine-shutdown'));
   if (2 * (up.length - 1) > all.length) return undefined;
   const names = abbreviatedNodeList(up);
   return newProblem('single-manager', '', {

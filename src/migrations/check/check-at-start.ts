@@ -4,48 +4,59 @@ import { tryRun } from '../../lab/run.js';
 import { buildLabels, previousLevel } from '../../model/feature-level.js';
 import type { View } from '../../store/view.js';
 import type { PendingRulesCheck } from '../../worker/worker-options.js';
-import { checkState } from './check-state.js';
-import { confirm, isConfirmed } from './confirmations.js';
+import { refusalOfState } from './check-state.js';
+import { confirm, isConfirmed, revoke } from './confirmations.js';
 import type { RunOnNode } from './inspect-nodes.js';
 import { findRulesAtRisk, isMember, type RulesAtRisk, refusedFile } from './own-rules.js';
 
-export interface StartChecks {
+/** The checks that a daemon does if `shoal upgrade` has not. */
+export class StartChecks {
+  readonly #stateDirectory: string;
+  readonly #runOnNode: RunOnNode;
+  readonly #refusal = Promise.withResolvers<never>();
   /** Rejects with `failed-precondition` once a check has failed. The daemon must then stop. */
-  refused: Promise<never>;
+  readonly refused = this.#refusal.promise;
   /** Undefined: the node's firewall rules have passed. */
   rulesCheck: PendingRulesCheck | undefined;
-  /** Throws if a manager must not migrate this state. */
-  checkMigration: (view: View) => void;
-}
 
-/**
- * Throws `failed-precondition` if it is certain already that this version would open a port. It reads the node's firewall rules after
- * `awaitBoot`, because a later unit may load them.
- */
-export async function checkAtStart(
-  stateDirectory: string,
-  awaitBoot: () => Promise<void>,
-  runOnNode: RunOnNode = tryRun,
-): Promise<StartChecks> {
-  const { promise: refused, reject } = Promise.withResolvers<never>();
-  refused.catch(() => {}); // the daemon awaits it only once it has started
-  const checkMigration = (view: View): void => {
-    try {
-      checkState(view, stateDirectory);
-    } catch (refusal) {
-      reject(refusal);
-      throw refusal;
-    }
-  };
-  if (isConfirmed(stateDirectory, 'firewall')) {
-    await rm(refusedFile(stateDirectory)).catch(() => {});
-    return { refused, checkMigration, rulesCheck: undefined };
+  constructor(stateDirectory: string, runOnNode: RunOnNode = tryRun) {
+    this.#stateDirectory = stateDirectory;
+    this.#runOnNode = runOnNode;
+    this.refused.catch(() => {}); // the daemon awaits it only once it has started
   }
-  if (isMember(stateDirectory)) await awaitBoot();
-  const risk = await findRulesAtRisk(stateDirectory, runOnNode);
-  if (risk === undefined) await confirm(stateDirectory, 'firewall');
-  else if (risk.isCertain && isMember(stateDirectory)) throw risk.refusal;
-  return { refused, checkMigration, rulesCheck: risk && askManagers(stateDirectory, risk, reject) };
+
+  /**
+   * Throws `failed-precondition` if it is certain already that this version would open a port. It reads the node's firewall rules after
+   * `awaitBoot`, because a later unit may load them.
+   */
+  async atStart(awaitBoot: () => Promise<void>): Promise<void> {
+    const directory = this.#stateDirectory;
+    if (isConfirmed(directory, 'firewall')) return rm(refusedFile(directory)).catch(() => {});
+    if (!isMember(directory)) return confirm(directory, 'firewall'); // until it joins a cluster
+    await awaitBoot();
+    const risk = await findRulesAtRisk(directory, this.#runOnNode);
+    if (risk?.isCertain) throw risk.refusal;
+    await this.#ask(risk);
+  }
+
+  /** Whatever was confirmed, the node's rules may be a copy of those that its new cluster relies on. */
+  async beforeJoin(): Promise<void> {
+    await revoke(this.#stateDirectory, 'firewall');
+    await this.#ask(await findRulesAtRisk(this.#stateDirectory, this.#runOnNode));
+  }
+
+  /** Throws if a manager must not migrate this state. */
+  beforeMigration(view: View): void {
+    const refusal = refusalOfState(view, this.#stateDirectory);
+    if (refusal === undefined) return;
+    this.#refusal.reject(refusal);
+    throw refusal;
+  }
+
+  async #ask(risk: RulesAtRisk | undefined): Promise<void> {
+    this.rulesCheck = risk && askManagers(this.#stateDirectory, risk, this.#refusal.reject);
+    if (risk === undefined) await confirm(this.#stateDirectory, 'firewall');
+  }
 }
 
 function askManagers(stateDirectory: string, risk: RulesAtRisk, refuse: (refusal: Error) => void): PendingRulesCheck {

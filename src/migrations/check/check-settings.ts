@@ -27,8 +27,8 @@ const addRules =
   'For each such rule, insert one (iptables -I) for the published port ON EVERY NODE, and save it: only the node that a client connects to will check its rules. Then:';
 export const removeRules = 'Afterwards, delete the old rules.';
 export const checkProxy =
-  'ACME servers, receivers, S3 repositories, registries and external CAs must be reachable through that proxy, or listed in NO_PROXY';
-const guardSteps = ['passwords', 'forward-auth', 'allowed', 'allowed-sources'];
+  'ACME servers, receivers, S3 and git repositories, registries and external CAs must be reachable through that proxy, or listed in NO_PROXY';
+const guardSteps = ['passwords', 'forward-auth', 'allowed'];
 const listProxies =
   "grep -iz '^https\\?_proxy=' /proc/$(systemctl show --value -p MainPID shoal)/environ | xargs -0 -n 1";
 const confirmFirewall = '$ shoal swarm update --firewall-match published-port --confirm firewall-match';
@@ -46,10 +46,14 @@ export async function checkSettings(context: CheckContext, cluster: CheckedClust
   const isKept = (name: string) => plan.Kept.some(({ Name }) => Name === name);
   const changes = (name: string) => isKept(name) || plan.Changes.some(({ Name }) => Name === name);
   const obstacles = chosenValues(plan);
-  if (changes('firewall-match') || isKept('outbound-proxy')) {
+  // The plan does not count git repositories as a use for the proxy.
+  const mayUseProxy =
+    isKept('outbound-proxy') ||
+    (changes('outbound-proxy') && (await context.client.get<unknown[]>('/shoal/git')).length > 0);
+  if (changes('firewall-match') || mayUseProxy) {
     const facts = await inspectNodes(context, cluster);
     if (changes('firewall-match')) obstacles.push(...firewallRules(cluster, facts));
-    if (isKept('outbound-proxy')) obstacles.push(...proxies(cluster, facts));
+    if (mayUseProxy) obstacles.push(...proxies(cluster, facts));
   }
   if (changes('tunnel-sources') && cluster.Nodes.length > 1) obstacles.push(...(await tunnelSources(context, cluster)));
   obstacles.push(...(await unguardedPorts(context)));

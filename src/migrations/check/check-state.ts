@@ -1,9 +1,12 @@
 // The first manager of this version may have started without `shoal upgrade`. It cannot ask 0.5.0 then, so it looks at the state before it migrates.
+
+import { usesHTTP } from '../../features/git-deploy/location.js';
 import { routesWithWideLists } from '../../features/https/routes/cluster-sources.js';
 import { httpRoutesOf } from '../../features/https/routes/http-routes.js';
 import { ShoalError } from '../../model/errors.js';
 import { dataPathAddressOf } from '../../model/network/data-path.js';
 import { isLoopback, looksLikeIPv6 } from '../../model/network/ip.js';
+import { requiresEncryption } from '../../model/network/node-encryption.js';
 import { type ProxyEnvironment, readProxyVariable } from '../../model/network/proxy-settings.js';
 import { abbreviatedList, nodeDisplayName } from '../../model/node/node-names.js';
 import type { Node } from '../../model/types.js';
@@ -19,13 +22,17 @@ const risks: [FormerSettingName, (view: View, environment: ProxyEnvironment) => 
   ['outbound-proxy', unusedProxy],
 ];
 
-/** Throws `failed-precondition` if the migration could cut off traffic, and neither the upgrade nor the owner has confirmed it. */
-export function checkState(view: View, stateDirectory: string, environment: ProxyEnvironment = process.env): void {
+/** Undefined if the migration cannot cut off traffic, or the upgrade or the owner has confirmed it. */
+export function refusalOfState(
+  view: View,
+  stateDirectory: string,
+  environment: ProxyEnvironment = process.env,
+): ShoalError | undefined {
   const found = risks.flatMap(([name, riskIn]) =>
     formerValueOf(name, view.cluster()!) === formerSettings[name].today ? [] : (riskIn(view, environment) ?? []),
   );
-  if (found.length === 0 || isConfirmed(stateDirectory, 'cluster')) return;
-  throw new ShoalError(
+  if (found.length === 0 || isConfirmed(stateDirectory, 'cluster')) return undefined;
+  return new ShoalError(
     'failed-precondition',
     obstacle(
       'the cluster was not upgraded, and is unchanged: the new version could cut off traffic.',
@@ -45,7 +52,7 @@ function isBehindNAT(node: Node): boolean {
 
 function nodesBehindNAT(view: View): string | undefined {
   const names = [...view.list('Node')].filter(isBehindNAT).map(nodeDisplayName);
-  if (names.length === 0 || view.count('Node') === 1) return undefined;
+  if (names.length === 0 || view.count('Node') === 1 || requiresEncryption(view.cluster())) return undefined;
   return `The VXLAN tunnel would drop the packets of ${abbreviatedList(names)}, if NAT gives them another source than the advertised address.`;
 }
 
@@ -59,6 +66,7 @@ function unusedProxy(view: View, environment: ProxyEnvironment): string | undefi
   if (!['HTTP_PROXY', 'HTTPS_PROXY'].some((name) => readProxyVariable(environment, name))) return undefined;
   const callsOut =
     view.count('Receiver') + view.count('ImageCheck') > 0 ||
+    [...view.list('GitSource')].some(({ Settings }) => usesHTTP(Settings!.URL)) ||
     view.cluster()!.Spec?.CAConfig?.ExternalCAs.length ||
     [...view.list('VolumeBackup')].some(({ Location }) => Location.startsWith('s3:')) ||
     httpRoutesOf(view).some(({ Certificates }) => Certificates.some(({ Issuer }) => Issuer === 'acme'));

@@ -1,6 +1,6 @@
 // Empty files in the state directory, which the upgrade or the owner creates. Without one, a starting daemon does that check itself.
 import { existsSync } from 'node:fs';
-import { writeFile } from 'node:fs/promises';
+import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { quoteShellWord } from '../../model/shell-words.js';
 
@@ -14,6 +14,9 @@ export const isConfirmed = (stateDirectory: string, check: Check): boolean => ex
 /** A full disk must not stop a daemon, or its upgrade. */
 export const confirm = (stateDirectory: string, check: Check): Promise<void> =>
   writeFile(fileOf(stateDirectory, check), '', { mode: 0o600 }).catch(() => {});
+
+export const revoke = (stateDirectory: string, check: Check): Promise<void> =>
+  rm(fileOf(stateDirectory, check), { force: true });
 
 export const commandToConfirm = (stateDirectory: string, check: Check): string =>
   `$ touch ${quoteShellWord(fileOf(stateDirectory, check))}`;

@@ -226,7 +226,7 @@ export interface ReasonFacts {
   /** Docker Engine on the node is not working. */
   'engine-failed': never;
   /** Accompanies `engine-failed`: the machine is shutting down and is waiting for its tasks to stop. */
-  'machine-state': never;
+  'machine-shutdown': never;
 
   // Nodes that are ready
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { checkState } from '../../../src/migrations/check/check-state.js';
+import { refusalOfState } from '../../../src/migrations/check/check-state.js';
 import { confirmUpgrade } from '../../../src/migrations/check/check-upgrade.js';
 import { ReconcileHarness } from '../../helpers/manager/reconcile-harness.js';
 
@@ -19,7 +19,7 @@ describe('the check of the state, by a manager that was started without the upgr
       TaskTemplate: { ContainerSpec: { Image: 'web:1' } },
     });
   const proxy = { https_proxy: 'http://user:secret@proxy.test:3128' };
-  const check = (environment = {}) => checkState(world.store, directory, environment);
+  const check = (environment = {}) => refusalOfState(world.store, directory, environment)?.message ?? '';
   beforeEach(() => {
     directory = mkdtempSync(join(tmpdir(), 'shoal-check-state-'));
     world = new ReconcileHarness();
@@ -38,29 +38,33 @@ describe('the check of the state, by a manager that was started without the upgr
       () => world.commit([{ Action: 'create', Receiver: { ID: 'hook' } }]),
       /^(?!.*secret).*HTTPS_PROXY/s,
     ],
+    'a proxy in front of a git repository': [
+      () => world.commit([{ Action: 'create', GitSource: { ID: 'shop', Settings: { URL: 'https://git.test/shop' } } }]),
+      /git repositories/,
+    ],
   };
   for (const [risk, [arrange, expected]] of Object.entries(risks)) {
     it(`refuses for ${risk}, unless the cluster behaves as a new one already`, () => {
       arrange();
-      assert.throws(() => check(proxy), expected);
+      assert.match(check(proxy), expected);
       setDefaults('0.5');
-      check(proxy);
+      assert.equal(check(proxy), '');
     });
   }
 
   it('passes if nothing depends on the old behaviour', () => {
     addNode('node2', '127.0.0.2', '10.0.0.2');
     addRoute('admin', { 'shoal.http.allow': '192.168.5.1', 'shoal.http.certificate': 'off' });
-    check(proxy);
+    assert.equal(check(proxy), '');
     world.commit([{ Action: 'create', Receiver: { ID: 'hook' } }]);
-    check();
+    assert.equal(check(), '');
   });
 
   it('passes after an upgrade that has examined the settings, and not after one that left them to another manager', async () => {
     addNode('node2', '203.0.113.2', '10.0.0.2');
     await confirmUpgrade(directory, { running: '0.5.0', obstacles: [], changes: [] });
-    assert.throws(check, /\$ touch \S+cluster-checked/);
+    assert.match(check(), /\$ touch \S+cluster-checked/);
     await confirmUpgrade(directory, { running: '0.5.0', obstacles: [], changes: ['tunnel-sources'] });
-    check();
+    assert.equal(check(), '');
   });
 });

@@ -25,6 +25,7 @@ class PlayedDaemon {
   outputs = { own: clean, worker: clean };
   jobState = 'complete';
   labels = {};
+  gitSources: object[] = [];
   notes: object[] = [];
   readonly requests: string[] = [];
   #now_ms = 0;
@@ -46,6 +47,7 @@ class PlayedDaemon {
       '/shoal/upgrade': { NodeID: 'm1-id', Nodes },
       '/shoal/settings/plan': this.plan,
       '/shoal/http-routes': [],
+      '/shoal/git': this.gitSources,
       '/shoal/doctor': { Notes: this.notes, Checks: Nodes.map(({ Name }) => ({ Name: 'tunnel', From: Name, State })) },
       '/nodes': Nodes.map(({ ID }) => ({ ID, Spec: { Availability: 'active' } })),
       '/services': [{ Spec: { Name: 'db' } }],
@@ -166,6 +168,14 @@ describe('the check before an upgrade', () => {
         assert.equal(text.includes('--confirm tunnel-sources'), daemon.worker.IsDown);
       });
     }
+  });
+
+  it("stops for a daemon's proxy if a git repository is its only use", async () => {
+    daemon.plan = { Changes: [{ Name: 'outbound-proxy' }], Kept: [], Overridden: [] };
+    daemon.outputs.own = 'rules=listed\nproxy=yes\n';
+    assert.equal(await obstacles(), '');
+    daemon.gitSources = [{}];
+    assert.match(await obstacles(), /A proxy is set on m1/);
   });
 
   it('does not examine the settings again once another manager has migrated them', async () => {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { volumeTrash } from '../../../src/features/volume-data/trash/source.js';
-import { checkState } from '../../../src/migrations/check/check-state.js';
+import { refusalOfState } from '../../../src/migrations/check/check-state.js';
 import { planMigration } from '../../../src/migrations/plan-migration.js';
 import { newestLevel, previousLevel } from '../../../src/model/feature-level.js';
 import { objectKinds } from '../../../src/store/kinds.js';
@@ -35,7 +35,7 @@ for (const format of readdirSync(fixturesDirectory).filter((name) => /^(format|l
     });
 
     it('needs no confirmation from the owner', async () => {
-      checkState((await migrate(newestLevel)).before, fixturesDirectory, {});
+      assert.equal(refusalOfState((await migrate(newestLevel)).before, fixturesDirectory, {}), undefined);
     });
 
     it('has its old copies of volumes in the trash, with the dates that they had', async () => {

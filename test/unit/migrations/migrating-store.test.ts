@@ -59,6 +59,7 @@ describe('the first upgraded manager', () => {
   it('migrates again if a manager of the previous release goes back to old defaults', async () => {
     setCluster(oldDefaults);
     await plan();
+    checkMigration = () => assert.fail('a manager that serves must not stop');
     setCluster(oldDefaults);
     await plan();
     assert.deepEqual(origins(), ['migration', 'reconcile', 'migration', 'reconcile']);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { checkAtStart } from '../../../src/migrations/check/check-at-start.js';
+import { StartChecks } from '../../../src/migrations/check/check-at-start.js';
 import { confirm } from '../../../src/migrations/check/confirmations.js';
 import { checkOwnRules } from '../../../src/migrations/check/own-rules.js';
 import { complete } from '../../../src/model/encoding/codec.js';
@@ -44,7 +44,18 @@ describe("the check of a node's own firewall rules", () => {
     const routes = (FirewallMatchesPublishedPort?: boolean) =>
       complete('Routes', { Peers: [{ FirewallMatchesPublishedPort }] });
 
-    const start = (tables: string) => checkAtStart(directory, async () => {}, node(tables, own));
+    async function start(tables: string): Promise<StartChecks> {
+      const checks = new StartChecks(directory, node(tables, own));
+      await checks.atStart(async () => {});
+      return checks;
+    }
+
+    it('checks nothing in a cluster that the node creates or restores, also at its next start', async () => {
+      rmSync(join(directory, 'node.json'));
+      assert.equal((await start('')).rulesCheck, undefined);
+      writeFileSync(join(directory, 'node.json'), '{}');
+      assert.equal((await start(oldTable)).rulesCheck, undefined);
+    });
 
     it("refuses at once if Shoal's table shows that they see the task's port", () =>
       assert.rejects(start(oldTable), /--dport 80/));
@@ -61,7 +72,9 @@ describe("the check of a node's own firewall rules", () => {
     for (const when of ['after a reboot', 'when it joins'])
       it(`applies no routes ${when}, if a manager says that they see the task's port`, async () => {
         if (when === 'when it joins') rmSync(join(directory, 'node.json'));
-        const { rulesCheck, refused } = await start('');
+        const checks = await start('');
+        if (when === 'when it joins') await checks.beforeJoin();
+        const { rulesCheck, refused } = checks;
         assert.ok(rulesCheck!.admits({ Peers: [] }, assert.fail), 'a cluster without routes has nothing to expose');
         for (const matches of [undefined, true]) assert.ok(!rulesCheck!.admits(routes(matches), assert.fail));
         await assert.rejects(refused, /--dport 80/);

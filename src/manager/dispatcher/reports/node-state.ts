@@ -10,7 +10,7 @@ export function nodeState(engineError: string, disks: readonly DiskShortage[] = 
   const disk = diskState(disks);
   if (engineError === '') return { State: 'ready', ...disk };
   const Reasons = [reason('engine-failed', {})];
-  if (engineError === machineShutdown) Reasons.push(reason('machine-state', {}));
+  if (engineError === machineShutdown) Reasons.push(reason('machine-shutdown', {}));
   const Message = [`engine: ${truncate(engineError)}`, disk.Message].filter(Boolean).join('; ');
   return { State: 'down', Message, Reasons: [...Reasons, ...disk.Reasons] };
 }

@@ -12,7 +12,7 @@ import { hasContainerStarted, isOlder, isPreempted } from '../slots/task-state.j
  */
 export function spareIfLost({ nodes, plan }: ServiceReconciler, slot: Slot, task: Task): Task {
   if (nodes.condition(task.NodeID) !== 'down') return task;
-  if (hasReason(nodes.get(task.NodeID)?.Status, 'machine-state')) return task;
+  if (hasReason(nodes.get(task.NodeID)?.Status, 'machine-shutdown')) return task;
   if (!hasContainerStarted(task) || isPreempted(task) || isBeingMoved(task)) return task;
   const spared = { ...task, SparedAs: task.DesiredState };
   plan.changeTask(task, { SparedAs: spared.SparedAs });
