@@ -95,13 +95,16 @@ describe('a Compose project on real engines', function () {
   });
 
   it('stays with a single file that its application wrote just before a crash', async () => {
-    const command = '[sh, -c, "until test -e /crash; do sleep 0.1; done; printf written >/state.json; exit 1"]';
+    const command =
+      '[sh, -c, "until test -e /crash; do sleep 0.1; done; rm /crash; printf written >/state.json; exit 1"]';
     const compose = `services: {web: {${web}, entrypoint: ${command}, volumes: ["./state.json:/state.json"]}}`;
     await deploy(newProject({ 'compose.yml': compose, 'state.json': '{}' }), 'notes');
     const task = await taskOf('notes_web');
     await inTask('notes_web', 'touch /crash');
     await eventually(async () => ![task, ''].includes(await taskOf('notes_web')), 'a new task');
     await eventually(async () => void assert.equal(await inTask('notes_web', 'cat /state.json'), 'written'));
+    await run('service', 'restart', 'notes_web');
+    assert.equal(await inTask('notes_web', 'cat /state.json'), 'written', 'a new container has it too');
   });
 
   it('keeps its live paths on a node, where a laptop changes its files and not its data', async () => {

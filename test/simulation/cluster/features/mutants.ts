@@ -54,7 +54,7 @@ export const featureMutants: Mutant[] = [
   },
   {
     name: 'a deployment that loses the rollback of a paused update',
-    seed: 4,
+    unitTest: 'system/cli/stack-dry-run.test.js',
     file: 'features/stacks/deploy/service-steps.js',
     find: 'hasSameSpec && !isSame',
     replace: 'false',
