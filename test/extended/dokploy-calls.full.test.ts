@@ -20,6 +20,13 @@ describe('a database that Dokploy manages', function () {
       return code === 0 && stdout.trim() === names ? undefined : stdout + stderr || 'it has no files';
     });
 
+  const removeVolume = (name: string) =>
+    eventually(async () => {
+      const { code, stderr } = await docker(manager(), 'cluster', 'volume', 'rm', name, '--force');
+      if (code !== 0) assert.match(stderr, /volume is in use/, 'Dokploy repeats the command only after these words');
+      return code === 0;
+    }, 'the volume is removed');
+
   const specOf = (Source: string, Labels: object, ForceUpdate: number) => ({
     Name: 'db',
     TaskTemplate: {
@@ -65,7 +72,8 @@ describe('a database that Dokploy manages', function () {
     await runShoal('service update -q --label-add shoal.ports.5432=127.0.0.1 db');
     await deploy();
     await hasFiles('rows');
-    assert.match(await runShoal('service ls --format {{.Ports}}'), /127\.0\.0\.1:5432/);
+    const engineList = await docker(manager(), 'engine', 'ps', '--filter', 'name=db.1', '--format', '{{.Ports}}');
+    assert.match(engineList.stdout, /^127\.0\.0\.1:5432->80\/tcp$/m);
   });
 
   it('keeps its data through the clean-up while it is stopped', async () => {
@@ -78,11 +86,7 @@ describe('a database that Dokploy manages', function () {
 
   it('starts empty when it is rebuilt, with its former data in the trash', async () => {
     await runDocker('service rm db');
-    await eventually(async () => {
-      const { code, stderr } = await docker(manager(), 'cluster', 'volume', 'rm', 'db-data', '--force');
-      if (code !== 0) assert.match(stderr, /volume is in use/, 'Dokploy repeats the command only after these words');
-      return code === 0;
-    }, 'the volume is removed');
+    await removeVolume('db-data');
     await deploy();
     await hasFiles('');
     assert.match(await runShoal('trash ls --format {{.Kind}}:{{.Name}}'), /^volume:db-data$/m);
@@ -97,7 +101,12 @@ describe('a database that Dokploy manages', function () {
     await hasFiles('');
   });
 
-  it('is told to restore a removed volume directly, since no container uses it', async () => {
-    assert.equal(await runDocker('ps -a --filter volume=db-data --format {{.Names}} --filter status=running'), '');
+  it('starts with the files of a volume that was restored while it was stopped', async () => {
+    await runDocker('service scale db=0');
+    await converged(manager(), 'db', 0);
+    await removeVolume('renamed');
+    await runDocker('run --rm -v renamed:/volume_data shoal/web:1 touch /volume_data/restored');
+    await runDocker('service scale db=1');
+    await hasFiles('restored');
   });
 });

@@ -210,7 +210,7 @@ describe('the check before an upgrade, in a cluster of 0.5.0 with the defaults o
       const checkedFile = commandsIn(readFileSync(worker.daemonLog, 'utf8'))
         .find((one) => one.startsWith('touch '))!
         .slice(6);
-      await shell(worker, `rm ${checkedFile}; nft delete table ip shoal`);
+      await shell(worker, `iptables -I ${oldRule}; rm ${checkedFile}; nft delete table ip shoal`);
       await worker.startDaemon();
       await workerIsReady();
       const levels = () =>

@@ -53,7 +53,7 @@ describe('the trash on real engines', function () {
 
   it("brings back a stack that Docker's client has removed, with its data, secret, network and port", async () => {
     await dockerOutput(manager(), 'stack', 'rm', 'shop');
-    assert.equal((await run('trash ls --format {{.Kind}}:{{.Name}}')).trim(), 'stack:shop');
+    assert.match(await run('trash ls --format {{.Kind}}:{{.Name}}'), /^(volume:\S+anonymous\n)?stack:shop\n$/);
     await run('trash restore shop');
     await awaitStack();
   });

@@ -69,7 +69,9 @@ describe("the Debian package over that of 0.5.0, with a rule for a container's p
 
   it('does not start from files that a reboot finds, if a later unit loads the rule', async () => {
     const unpack = (deb: string) =>
-      worker.shell(`dpkg-deb --fsys-tarfile ${copyTo(worker, deb)} | tar -x --keep-directory-symlink -C /`);
+      worker.shell(
+        `dpkg-deb --fsys-tarfile ${copyTo(worker, deb)} | tar -x --keep-directory-symlink --exclude ./etc -C /`,
+      );
     const unit = `[Unit]\nAfter=shoal.service\n[Service]\nType=oneshot\nExecStart=${addRule}\n[Install]\nWantedBy=multi-user.target`;
     writeFileSync(worker.path('/etc/systemd/system/own-rules.service'), unit);
     await worker.shell('systemctl enable own-rules');

@@ -127,7 +127,10 @@ export const labEngine: CommandSpec = {
   },
 };
 
-const restartFlag = booleanFlag('restart', 'Also restart the daemons, so that they run the new build');
+const restartFlag = booleanFlag(
+  'restart',
+  'Also check each node as shoal upgrade does, and restart its daemon with the new build',
+);
 
 export const labInstall: CommandSpec = {
   usage: '[OPTIONS] DIRECTORY [HOST...]',

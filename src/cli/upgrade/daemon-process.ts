@@ -47,7 +47,10 @@ export async function findDaemon(
     throw new CliError(`the daemon (process ${pid}) runs in a container: ${adviceForContainer}`);
   }
   const at = words.indexOf('daemon');
-  if (at < 1) throw new CliError(`process ${pid} serves ${socketPath}, but is not a Shoal daemon: ${words.join(' ')}`);
+  if (at < 1)
+    throw new CliError(
+      `process ${pid} serves ${socketPath}, but is not a Shoal daemon: ${words.join(' ')}\nIf the daemon does not start, its log says why: journalctl -u shoal`,
+    );
   const args = words.slice(at);
   const workingDirectory = await readlink(`/proc/${pid}/cwd`);
   const { values } = parseArguments(args.slice(1), daemonFlags, true);

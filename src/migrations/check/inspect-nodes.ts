@@ -48,8 +48,16 @@ exit 0`;
 /** Those of the engine, and of 0.5.0. */
 const builtInRules = ['-A DOCKER-USER -j RETURN', '-A DOCKER-USER -m mark --mark 0x53000000/0xff000000 -j ACCEPT'];
 
+/** Such a rule sees the same in both versions. */
+const matchesOnlyPublishedPort = (rule: string): boolean =>
+  rule.includes(' --ctorigdstport ') && !/ (?:-d|--dports?|--ports|--dst-range) /.test(rule);
+
 const ownRulesIn = (lines: readonly string[]): string[] => [
-  ...new Set(lines.filter((line) => line.startsWith('-A DOCKER-USER ') && !builtInRules.includes(line))),
+  ...new Set(
+    lines.filter(
+      (line) => line.startsWith('-A DOCKER-USER ') && !builtInRules.includes(line) && !matchesOnlyPublishedPort(line),
+    ),
+  ),
 ];
 
 function parseFacts(output: string): NodeFacts {

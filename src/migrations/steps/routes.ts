@@ -78,7 +78,7 @@ function keepExternalDNS(migration: Migration): void {
   migration.setClusterLabel(internalDNS.name, 'off');
   if (kept.size > 0) migration.setClusterLabel(internalHosts.name, [...listed, ...kept].join());
   migration.notes.push(
-    `The setting http-internal-dns is off, because containers would reach the IP allow lists of ${serviceNamesOf(guarded)} from other addresses. Once those lists admit the containers that need them, run "shoal swarm update --http-internal-dns on".`,
+    `The setting http-internal-dns is off, because containers would reach the IP allow lists of ${serviceNamesOf(guarded)} from other addresses. Once those lists admit the containers that need them, run "shoal swarm update --http-internal-dns on --confirm http-internal-dns".`,
   );
   if (lost.size > 0)
     migration.notes.push(

@@ -38,12 +38,11 @@ export function adoptDefaults(migration: Migration, FeatureLevel: number): void 
 }
 
 function describeChanges(before: Cluster, after: Cluster): string[] {
-  const changed = names.filter(
-    (name) => formerValueOf(name, before) !== (chosenValueOf(name, after) ?? formerSettings[name].today),
-  );
+  const valueAfter = (name: FormerSettingName) => chosenValueOf(name, after) ?? formerSettings[name].today;
+  const changed = names.filter((name) => formerValueOf(name, before) !== valueAfter(name));
   const changes = changed.map((name) => {
     const owner = chosenValueOf(name, before) ? ', which was your choice,' : '';
-    return `${name} from "${formerValueOf(name, before)}"${owner} to "${formerSettings[name].today}"`;
+    return `${name} from "${formerValueOf(name, before)}"${owner} to "${valueAfter(name)}"`;
   });
   const version = versionOf(before);
   return [

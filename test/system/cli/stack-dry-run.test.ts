@@ -70,6 +70,25 @@ describe('a deployment and its dry run', () => {
     assert.match(service('web').PreviousSpec!.TaskTemplate!.ContainerSpec!.Image, /^web:latest@/);
   });
 
+  it("continue an update of Docker's client that a user has paused, and keep its rollback", async () => {
+    const second = 'web: {image: "web:2", deploy: {replicas: 2, update_config: {delay: 1h}}}';
+    await deploy(second);
+    const { Spec } = (await cluster.api.call('GET', '/services/shop_web')).body;
+    await deploy('web: {image: "web:1", deploy: {replicas: 2}}');
+    cluster.pass(3600);
+    await cluster.api.call('POST', `/services/shop_web/update?version=${service('web').Version!.Index}`, Spec);
+    write(second);
+    cluster.pass(30);
+    const paused = await cluster.api.call(
+      'POST',
+      `/shoal/services/shop_web/pause?version=${service('web').Version!.Index}`,
+    );
+    assert.equal(paused.status, 200, paused.text);
+    await stack('deploy', '-d');
+    assert.notEqual(service('web').UpdateStatus?.State, 'paused');
+    assert.match(service('web').PreviousSpec!.TaskTemplate!.ContainerSpec!.Image, /^web:1@/);
+  });
+
   it('run a job again with a changed stack, and not with the same', async () => {
     const services = (tag: number) =>
       `migrate: {image: migrate}, web: {image: "web:${tag}", depends_on: {migrate: {condition: service_completed_successfully}}}`;

@@ -76,6 +76,19 @@ describe('the first upgraded manager', () => {
     assert.doesNotMatch(message, /log-rotation/);
   });
 
+  it('names the value that a setting really gets', async () => {
+    setCluster({
+      Spec: {},
+      FeatureLevel: previousLevel,
+      Defaults: { Version: '0.5', Kept: [{ Name: 'http-internal-dns', Value: 'off', Service: 'web' }] },
+    });
+    const Labels = { 'shoal.http.host': 'web.test', 'shoal.http.allow': '203.0.113.0/24' };
+    const Spec = { Name: 'web', Labels, TaskTemplate: { ContainerSpec: { Image: 'web' } } };
+    local.commit({ Operations: [{ Action: 'create', Service: { ID: 'web', Spec } }] });
+    await store.read();
+    assert.match(proposed[0]!.Activity!.Attributes!.message!, /http-internal-dns from "on" to "off"/);
+  });
+
   it('splits a migration that is too large for one entry, and changes the cluster last', async () => {
     setCluster(oldDefaults);
     const Labels = { note: 'x'.repeat(3 * 1024 * 1024) };

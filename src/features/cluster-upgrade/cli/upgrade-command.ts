@@ -83,7 +83,8 @@ export const upgradeCommand: CommandSpec = {
         force: values.get(force) ?? false,
         timeout_ms: upgradeTimeout_ms(values),
       });
-      if (!values.get(check)) context.err.write(await describeMigration(context, safety));
+      // On a node, its own upgrade has printed this.
+      if (isRemote && !values.get(check)) context.err.write(await describeMigration(context, safety));
     } finally {
       await means.removePackage();
     }
