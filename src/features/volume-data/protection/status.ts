@@ -1,5 +1,6 @@
 import { type FeatureStatus, newProblem } from '../../../manager/status/judgement.js';
 import { nodeOrRemoved } from '../../../manager/volumes/removed-nodes.js';
+import { powerOffCommand } from '../../../manager/volumes/sole-writer.js';
 import { uncheckedNodes } from '../../../manager/volumes/volume-checks.js';
 import { nodeDisplayName, nodeNameByID } from '../../../model/node/node-names.js';
 import type { Problem } from '../../../model/status/report.js';
@@ -7,7 +8,9 @@ import { joinedNames } from '../../../model/text.js';
 import type { Node, VolumeCopy } from '../../../model/types.js';
 import { copyVolumeName, volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
+import { groupOfVolume } from '../changes/group.js';
 import { promotionObstacle } from '../changes/plan-replacement.js';
+import { unconfirmedWriters } from '../lost/lost-source.js';
 
 export const protectionStatus: FeatureStatus = {
   problems: (view, now_ms) => [
@@ -80,6 +83,9 @@ function nextStepFor(view: View, copy: VolumeCopy, name: string, now_ms: number)
       Remedy: `Compare the copy with the data in use. The copy cannot be promoted now: ${obstacle}.`,
       Command: '',
     };
+  const source = view.get('Node', current?.NodeID ?? '');
+  if (source && unconfirmedWriters(view, source.ID, groupOfVolume(view, source.ID, name).uses).length > 0)
+    return step(`first power off ${nodeDisplayName(source)}, and confirm that`, powerOffCommand(view, source));
   const from = current ? ` --from ${current.NodeID}` : '';
   return step(
     'run this, and then again without --dry-run',
