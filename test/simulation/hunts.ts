@@ -13,7 +13,7 @@ import {
 } from './cluster/mutants.js';
 import { oneOffMutants } from './cluster/one-off/mutants.js';
 import { outageMutants } from './cluster/outages/mutants.js';
-import { ownerMutants } from './cluster/owner/mutants.js';
+import { ownerMutants, recoveryMutants } from './cluster/owner/mutants.js';
 import { placementMutants } from './cluster/placement-mutants.js';
 import { proxyMutants } from './cluster/proxies/mutants.js';
 import { restartMutants } from './cluster/restarts/mutants.js';
@@ -58,7 +58,8 @@ export const hunts: Record<string, Hunt> = {
   'volume-copies': { mutants: copyMutants, source: 'src', seeds: 40, scenario: 'volume-copies' },
   'volume-failover': { mutants: failoverMutants, source: 'src', seeds: 12, scenario: 'volume-failover' },
   'volume-backups': { mutants: backupMutants, source: 'src', seeds: 30, scenario: 'volume-backups' },
-  owner: { mutants: ownerMutants, source: 'src', seeds: 100, scenario: 'owner' },
+  owner: { mutants: ownerMutants, source: 'src', seeds: 40, scenario: 'owner' },
+  'owner-recovery': { mutants: recoveryMutants, source: 'src', seeds: 100, scenario: 'owner-recovery' },
   far: { mutants: farApartMutants, source: 'src', seeds: 20, scenario: 'far' },
   idle: { mutants: idleMutants, source: 'src', seeds: 30, scenario: 'idle' },
   schedules: { mutants: schedulesMutants, source: 'src', seeds: 5, scenario: 'schedules' },

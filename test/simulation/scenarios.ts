@@ -9,10 +9,10 @@ import { simulateMoves } from './cluster/moves.js';
 import { simulateOneOffTasks } from './cluster/one-off/scenario.js';
 import { oneOffStories } from './cluster/one-off/stories.js';
 import { simulateOutages } from './cluster/outages/scenario.js';
-import { simulateAnonymousVolume } from './cluster/owner/anonymous-volume.js';
 import { simulateComposeTakeover } from './cluster/owner/compose-takeover.js';
 import { newVolumeStories } from './cluster/owner/new-volume-stories.js';
-import { simulateOwner, simulateRemovingOwner } from './cluster/owner/scenario.js';
+import { simulateRecovery, simulateRecoveryWithTrash } from './cluster/owner/recovery.js';
+import { simulateOwner } from './cluster/owner/scenario.js';
 import { simulateProxies } from './cluster/proxies/scenario.js';
 import { probeStories } from './cluster/readiness/probe-stories.js';
 import { readinessStories } from './cluster/readiness/stories.js';
@@ -63,8 +63,8 @@ export const scenarios = {
   'volume-failover': inWorld(simulateVolumeFailover),
   'volume-backups': inWorld(simulateVolumeBackups),
   owner: inWorld(simulateOwner),
-  'owner-anonymous': simulateAnonymousVolume,
-  'owner-trash': inWorld(simulateRemovingOwner),
+  'owner-recovery': inWorld(simulateRecovery),
+  'owner-trash': inWorld(simulateRecoveryWithTrash),
   'owner-takeover': inWorld(simulateComposeTakeover),
   'new-volume': (seed) => inWorld(simulateStories(newVolumeStories))(seed, {}),
   idle: inWorld(simulateIdle),

@@ -14,6 +14,8 @@ const stepsNow_max = 100_000;
 /** Simulated time: what is to happen when, one thing after the other. Everything in it follows from the seed. */
 export class World {
   now_ms = 0;
+  /** Time that has passed in an instant: all wall clocks show it, and no timer has noticed it. */
+  skipped_ms = 0;
   steps = 0;
   private readonly heap: Event[] = [];
   private order = 0;
@@ -130,7 +132,7 @@ export interface Jumps {
 /** The clock of one process: it runs at its own rate, and its timers die with the process. */
 export function processClock(world: World, rate: number, alive: () => boolean, jumps?: Jumps): Clock {
   return {
-    now: () => 1_700_000_000_000 + Math.floor(world.now_ms * rate + (jumps?.wall_ms ?? 0)),
+    now: () => 1_700_000_000_000 + world.skipped_ms + Math.floor(world.now_ms * rate + (jumps?.wall_ms ?? 0)),
     monotonic: () => world.now_ms * rate + (jumps?.monotonic_ms ?? 0),
     after: (delay_ms, call) =>
       // As real timers do, it comes after a time that a clock can tell from none.

@@ -21,9 +21,10 @@ export class SimulatedVolumes implements EngineVolumes {
   readContents: ((name: string) => VolumeContents) | undefined;
   /** Whether a container that is not simulated mounts the volume. */
   isProtected: (name: string) => boolean = () => false;
+  /** The number in the name of the last anonymous volume. */
+  made = 0;
   private readonly mounted = new Map<string, (MountedVolume & { isAnonymous: boolean; user: SimulatedContainer })[]>();
   private readonly listeners = new Map<(event: VolumeEvent) => void, (reason: string) => void>();
-  private made = 0;
 
   constructor(private readonly answer: <T>(work: () => T) => Promise<T>) {}
 

@@ -1,7 +1,8 @@
 import { IncomingMessage, ServerResponse } from 'node:http';
 import { Socket } from 'node:net';
 import winston from 'winston';
-import { connectedCaller } from '../../../../src/api/access/caller.js';
+import { type Caller, connectedCaller } from '../../../../src/api/access/caller.js';
+import { authorizeRequest } from '../../../../src/api/access/permissions.js';
 import { restrictBackend } from '../../../../src/api/access/restricted-backend.js';
 import type { Backend } from '../../../../src/api/backend.js';
 import { EngineRouter } from '../../../../src/api/engine/engine-router.js';
@@ -31,8 +32,8 @@ class RecordedResponse extends ServerResponse {
   }
 }
 
-/** What the handlers of the cluster's objects need. There is no engine behind it, and no node is asked for its images. */
-export function apiOf(world: World, { manager, nodeID }: Host): Api {
+/** What the handlers of the cluster's objects need. No node is asked for its images. */
+export function apiOf(world: World, { manager, nodeID, connectEngine }: Host): Api {
   const clock = processClock(world, 1, () => true);
   const withoutImages =
     manager && new Proxy(manager, { get: (all, name) => (name === 'images' ? undefined : bound(all, name)) });
@@ -40,7 +41,7 @@ export function apiOf(world: World, { manager, nodeID }: Host): Api {
     manager: () => withoutImages,
     local: () => ({ state: 'active', nodeID }),
     containerNetworks: () => undefined,
-    connectEngine: () => Promise.reject(new ShoalError('unavailable', 'a simulated engine has no API')),
+    connectEngine,
   } as unknown as Backend;
   return {
     backend,
@@ -65,6 +66,7 @@ export async function callApi(
   target: string,
   body: unknown,
   headers: Readonly<Record<string, string>> = {},
+  token?: Caller,
 ): Promise<unknown> {
   const [path = '', query] = target.split('?');
   if (method === 'GET' && path === '/networks') return []; // its handler asks the engine; simulated nodes have no overlay networks
@@ -80,7 +82,8 @@ export async function callApi(
   if (body !== undefined) request.push(stringifyJSON(body));
   request.push(null);
   const response = new RecordedResponse(request);
-  const caller = connectedCaller(request, 'socket');
+  const caller = token ?? connectedCaller(request, 'socket');
+  authorizeRequest(caller, method, path, route.access);
   const api = apiOf(world, host);
   await route.handle(
     { ...api, backend: restrictBackend(api.backend, caller, log) },

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { PassThrough, Writable } from 'node:stream';
+import type { Caller } from '../../../../src/api/access/caller.js';
 import { type Client, queryString, type RequestOptions } from '../../../../src/cli/base/client/client.js';
 import type { CommandContext } from '../../../../src/cli/base/context.js';
 import { DaemonError } from '../../../../src/cli/base/errors.js';
@@ -37,6 +38,7 @@ export class SimulatedCommand {
     private readonly world: World,
     private readonly host: Host,
     private readonly composeText: string,
+    private readonly token?: Caller,
   ) {
     this.requestID = newID(world.random);
   }
@@ -73,16 +75,21 @@ export class SimulatedCommand {
     });
   }
 
-  private async request<T>(method: string, path: string, { query, body }: RequestOptions = {}): Promise<T> {
+  private async request<T>(method: string, path: string, { query, body, headers }: RequestOptions = {}): Promise<T> {
     // The only thing that the command draws by itself.
     if (body instanceof Object && 'RequestID' in body) body = { ...body, RequestID: this.requestID };
+    const sent = { ...this.headers };
+    for (const [name, value] of Object.entries(headers ?? {})) sent[name.toLowerCase()] = String(value);
     const call = () =>
-      callApi(this.world, this.host, method, path + queryString(query), withExactIntegers(body), this.headers);
+      callApi(this.world, this.host, method, path + queryString(query), withExactIntegers(body), sent, this.token);
     try {
       return withRoundedIntegers(await this.inSimulatedTime(call)) as T;
     } catch (thrown) {
       if (!(thrown instanceof ShoalError)) throw thrown;
-      throw Object.assign(new DaemonError(thrown.status, thrown.message, thrown.message), { code: thrown.code });
+      throw Object.assign(new DaemonError(thrown.status, thrown.message, thrown.message), {
+        code: thrown.code,
+        Reasons: thrown.reasons,
+      });
     }
   }
 

@@ -1,3 +1,4 @@
+import type { Duplex } from 'node:stream';
 import type { Logger } from 'winston';
 import { PathReporter } from '../../../../src/features/host-paths/path-reporter.js';
 import { LeaseKeeper } from '../../../../src/features/leases/node.js';
@@ -109,6 +110,8 @@ export class Host {
   /** Whether it probes its peers, and exchanges reports of tasks with them while managers are away. */
   watchesPeers = false;
   reportsLimitations = false;
+  /** For the handlers of its API. */
+  connectEngine = (): Promise<Duplex> => Promise.reject(new ShoalError('unavailable', 'a simulated engine has no API'));
   /** No timer of its daemon fires before this time of the world. */
   stalledUntil_ms = 0;
   process: Process | undefined;

@@ -1,5 +1,5 @@
 import type { TransferPermit } from '../../../../src/features/volume-data/machine/volume-machine.js';
-import type { VolumeDescription } from '../../../../src/model/types.js';
+import type { VolumeAlias, VolumeDescription } from '../../../../src/model/types.js';
 import { directoryVolumeName, isDirectoryName } from '../../../../src/model/volume/aliases.js';
 import { copyLabel, copyVolumeName } from '../../../../src/model/volume/copies.js';
 import type { SimulatedContainer } from '../../../helpers/worker/simulated-container.js';
@@ -47,6 +47,8 @@ export class VolumeDisk {
   readonly copies: ReadonlyMap<string, StoredCopy> = this.stored;
   /** Directories of the host, by their volume names. All exist, and the engine knows nothing of them. */
   readonly directories = new Map<string, Content | undefined>();
+  /** What the names in the daemon's work stand for. */
+  readonly aliases = new Map<string, VolumeAlias>();
   /** The volumes that a prune spares, besides those of running containers. */
   protectedNames: readonly string[] = [];
   /** The copies that restic's containers mount. */
@@ -76,12 +78,24 @@ export class VolumeDisk {
     engine.volumes.isProtected = (name) => this.protectedNames.includes(name);
   }
 
+  engineName(name: string): string {
+    return this.aliases.get(name)?.Volume || name;
+  }
+
   has(name: string): boolean {
-    return isDirectoryName(name) || this.engine.volumes.all.has(name);
+    return isDirectoryName(name) || this.engine.volumes.all.has(this.engineName(name));
+  }
+
+  /** The volumes and directories that have data, by their own names. */
+  all(): Map<string, Content> {
+    const inVolumes = Array.from(this.engine.volumes.all, ([name, one]) => [name, this.contents.get(one)] as const);
+    return new Map(
+      [...inVolumes, ...this.directories].flatMap(([name, content]) => (content ? [[name, content]] : [])),
+    );
   }
 
   read(name: string): Content | undefined {
-    const volume = this.engine.volumes.all.get(name);
+    const volume = this.engine.volumes.all.get(this.engineName(name));
     return volume ? this.contents.get(volume) : this.directories.get(name);
   }
 
@@ -115,14 +129,14 @@ export class VolumeDisk {
   }
 
   create(volume: Partial<VolumeDescription> & { Name: string }): void {
-    if (this.has(volume.Name)) return;
+    if (isDirectoryName(volume.Name) || this.engine.volumes.all.has(volume.Name)) return;
     this.engine.volumes.create(volume);
     this.onCreate(volume.Name);
   }
 
   /** With the containers that mount it. A copy is lost with any of its volumes. */
   removeVolume(name: string): void {
-    for (const { id } of this.usersOf([name])) this.engine.removeExternally(id);
+    for (const { id } of this.#containersWith([name])) this.engine.removeExternally(id);
     this.protectedNames = this.protectedNames.filter((one) => one !== name);
     this.stored.delete(this.engine.volumes.all.get(name)?.Labels[copyLabel] ?? '');
     this.engine.volumes.remove(name);
@@ -132,7 +146,7 @@ export class VolumeDisk {
   prune(): void {
     this.engine.prune();
     const open = (transfers: Set<OpenTransfer>) => [...transfers].filter((one) => one.isOpen());
-    const names = open(this.outgoing).flatMap(({ volumes }) => volumes);
+    const names = open(this.outgoing).flatMap(({ volumes }) => volumes.map((name) => this.engineName(name)));
     const copyIDs = [...this.mountedCopies, ...open(this.incoming).map(({ copyID }) => copyID)];
     for (const { Name, Labels } of this.engine.volumes.all.values()) {
       const isMounted = names.includes(Name) || copyIDs.includes(Labels[copyLabel] ?? '');
@@ -153,8 +167,12 @@ export class VolumeDisk {
   }
 
   usersOf(names: readonly string[]): SimulatedContainer[] {
+    return this.#containersWith(names.map((name) => this.engineName(name)));
+  }
+
+  #containersWith(engineNames: readonly string[]): SimulatedContainer[] {
     return [...this.engine.containers.values()].filter((one) =>
-      volumeNamesOf(one).some((name) => names.includes(name)),
+      [...volumeNamesOf(one), ...this.engine.volumes.namesOf(one)].some((name) => engineNames.includes(name)),
     );
   }
 }

@@ -8,7 +8,7 @@ import type {
 } from '../../../../src/features/volume-data/machine/volume-machine.js';
 import { ShoalError } from '../../../../src/model/errors.js';
 import type { VolumeDescription } from '../../../../src/model/types.js';
-import { isDirectoryName } from '../../../../src/model/volume/aliases.js';
+import { isDirectoryName, isInStackDirectory } from '../../../../src/model/volume/aliases.js';
 import { SimulatedBackupMachine } from './backup-machine.js';
 import { taskOf } from './engine.js';
 import type { Ground, Host } from './host.js';
@@ -35,6 +35,18 @@ export class SimulatedVolumeMachine implements VolumeMachine {
     this.backups = new SimulatedBackupMachine(this.steps);
     this.receiver = { permits: [], alive: () => alive() && !this.isClosed };
     host.volumes.receiver = this.receiver;
+    host.volumes.aliases.clear();
+  }
+
+  setAliases(volumes: readonly VolumeDescription[]): void {
+    const { aliases } = this.host.volumes;
+    for (const { Name } of volumes) aliases.delete(Name);
+    for (const { Name, Alias } of volumes) if (Alias) aliases.set(Name, Alias);
+  }
+
+  copyVolume(from: string, to: string): Promise<void> {
+    const disk = this.host.volumes;
+    return this.steps.inEngine(() => disk.write(to, disk.all().get(from)));
   }
 
   create(volumes: readonly VolumeDescription[]): Promise<void> {
@@ -42,7 +54,7 @@ export class SimulatedVolumeMachine implements VolumeMachine {
     return this.steps.inEngine(() => {
       const used = volumes.find(({ Name }) => disk.read(Name) !== undefined);
       if (used !== undefined) throw new ShoalError('name-conflict', `the volume ${used.Name} has data`);
-      for (const volume of volumes) disk.create(volume);
+      for (const volume of volumes) disk.create({ ...volume, Alias: undefined });
     });
   }
 
@@ -83,7 +95,8 @@ export class SimulatedVolumeMachine implements VolumeMachine {
       const installed = { ...answerOf(former), formerCopyID };
       if (installed.hadData) disk.keep(formerCopyID, former);
       for (const volume of volumes) {
-        disk.create(volume);
+        if (disk.has(volume.Name)) disk.write(disk.engineName(volume.Name), undefined);
+        disk.create({ ...volume, Alias: undefined });
         disk.write(volume.Name, copy.contents.get(volume.Name));
       }
       disk.keep(copyID, { contents: new Map(), isComplete: false, installed });
@@ -100,7 +113,10 @@ export class SimulatedVolumeMachine implements VolumeMachine {
       disk.endTransfers(copyID, volumes);
       const copy = this.copyOf(volumes);
       disk.keep(copyID, copy);
-      for (const name of volumes) if (!isDirectoryName(name)) disk.removeVolume(name);
+      for (const name of volumes) {
+        if (!isDirectoryName(name)) disk.removeVolume(disk.engineName(name));
+        else if (isInStackDirectory(disk.aliases.get(name))) disk.write(name, undefined);
+      }
       return answerOf(copy);
     });
   }

@@ -4,11 +4,11 @@ import type { View } from '../../../../src/store/view.js';
 const omitted = ['Version', 'CreatedAt', 'UpdatedAt', 'Description', 'Volumes', 'Histories', 'Origin'];
 
 /** What the managers believe, for the message of a seed that fails. */
-export function describeRecords(view: View | undefined, volume: string): string[] {
+export function describeRecords(view: View | undefined, volume?: string): string[] {
   if (view === undefined) return [];
   const records = [
     [...view.list('Node')].map(({ ID, Status, VolumeCheck = '' }) => `${ID} ${Status?.State} ${VolumeCheck}`),
-    ...view.volumesNamed(volume),
+    ...(volume ? view.volumesNamed(volume) : []),
     ...view.list('VolumeLocation'),
     ...view.list('VolumeCopy'),
     ...[...view.list('Task')].filter(isDesiredUp).map(({ NodeID, Status }) => [NodeID, Status?.State, Status?.Err]),

@@ -3,7 +3,10 @@ import type { Mutant } from '../../mutants.js';
 const fileOf = (name: string) => `features/volume-data/${name}.js`;
 
 // `npm run simulate:mutants -- owner`
-export const ownerMutants: readonly Mutant[] = [
+export const ownerMutants: readonly Mutant[] = [];
+
+// `npm run simulate:mutants -- owner-recovery`
+export const recoveryMutants: readonly Mutant[] = [
   {
     name: 'retention that ignores the history of a volume',
     seed: 13,

@@ -15,7 +15,7 @@ const unblockingAdvice = /(?:to run where the data is|on the same data; once you
 /** Runs the owner's commands, and tells the invariants what each of them agrees to. */
 export abstract class Owner extends MachinesScenario {
   protected readonly repository = new Repository('s3:https://store.example/backups', 'secret');
-  protected readonly data = new RecoverableData(this.cluster, this.volume, this.repository, this.now);
+  protected readonly data = new RecoverableData(this.cluster, this.repository, this.now);
   protected readonly database: Database = new Database(
     this.cluster,
     this.volume,

@@ -4,38 +4,45 @@ import type { Host } from '../hosts/host.js';
 import type { Repository, StoredSnapshot } from '../hosts/repository.js';
 import { contains, nameOf, type State } from './database.js';
 
-/** A state of the database, and where it is: in a host's volume, in a copy there, or in a snapshot. */
+/** A state of the database, and where it is: in a host's volume, in a copy there, in a snapshot, or else in the cluster's state. */
 export interface StoredState {
   state: State;
+  volume: string;
   host?: Host;
   copyID?: string;
   snapshot?: StoredSnapshot;
 }
 
 export const describeState = ({ state, host, copyID, snapshot }: StoredState) =>
-  `${nameOf(state)} in ${snapshot ? `snapshot ${snapshot.description.ID.slice(0, 8)}` : `${copyID ?? 'use'} on ${host!.name}`}`;
+  `${nameOf(state)} in ${snapshot ? `snapshot ${snapshot.description.ID.slice(0, 8)}` : `${copyID ?? 'use'} on ${host?.name ?? 'the managers'}`}`;
 
-/** No state goes unless another one has all its data, or the owner has discarded it. It goes by disks and repository, not by what managers believe. */
+/**
+ * Whatever was written stays until its removal is due: no state goes unless another one has all its data, or the owner has discarded it.
+ * It goes by disks and repository, not by what managers believe.
+ */
 export class RecoverableData {
   keepWithin_ms = 48 * 3_600_000;
+  /** The secrets, in use or in the trash. */
+  inCluster: StoredState[] = [];
   private before: StoredState[] = [];
   private readonly discarded: ((stored: StoredState) => boolean)[] = [];
   private readonly accepted: State[] = [];
 
   constructor(
     private readonly cluster: Cluster,
-    private readonly volume: string,
     private readonly repository: Repository,
     private readonly now: () => number,
   ) {}
 
   all(): StoredState[] {
+    const statesIn = (contents: StoredSnapshot['contents'], place: Partial<StoredState>) =>
+      [...contents].flatMap(([volume, state]) => (state ? { ...place, volume, state: state as State } : []));
     const onHosts = this.cluster.hosts.flatMap((host) => [
-      { host, state: host.volumes.read(this.volume) as State | undefined },
-      ...[...host.volumes.copies].map(([copyID, copy]) => ({ host, copyID, state: this.stateIn(copy) })),
+      ...statesIn(host.volumes.all(), { host }),
+      ...[...host.volumes.copies].flatMap(([copyID, { contents }]) => statesIn(contents, { host, copyID })),
     ]);
-    const saved = this.repository.snapshots.map((snapshot) => ({ snapshot, state: this.stateIn(snapshot) }));
-    return [...onHosts, ...saved].flatMap(({ state, ...place }) => (state ? { state, ...place } : []));
+    const saved = this.repository.snapshots.flatMap((snapshot) => statesIn(snapshot.contents, { snapshot }));
+    return [...onHosts, ...saved, ...this.inCluster];
   }
 
   /** The owner agrees that these go, now or later. */
@@ -67,16 +74,12 @@ export class RecoverableData {
     this.before = all;
   }
 
-  private stateIn({ contents }: Pick<StoredSnapshot, 'contents'>): State | undefined {
-    return contents.get(this.volume) as State | undefined;
-  }
-
   /** A later snapshot of its database that does not look wrong is older than the period in which all stay. */
-  private hasExpired({ state, snapshot }: StoredState): boolean {
+  private hasExpired({ state, volume, snapshot }: StoredState): boolean {
     const { made } = this.repository;
     const mayShrink = state.isShrunk || this.accepted.some((one) => one.isShrunk && one.database === state.database);
     return made.slice(made.indexOf(snapshot!) + 1).some((later) => {
-      const { database, isShrunk } = this.stateIn(later) ?? {};
+      const { database, isShrunk } = later.contents.get(volume) ?? {};
       const isOld = Date.parse(later.description.Time) <= this.now() - this.keepWithin_ms;
       return isOld && database === state.database && (!isShrunk || mayShrink);
     });

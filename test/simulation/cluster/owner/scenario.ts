@@ -1,356 +1,363 @@
-import assert from 'node:assert/strict';
-import { toJSON } from '../../../../src/model/encoding/message-json.js';
-import { directoryVolumeName, isDirectoryName } from '../../../../src/model/volume/aliases.js';
-import { Store } from '../../../../src/store/store.js';
-import type { View } from '../../../../src/store/view.js';
-import { commandIn } from '../../../helpers/suggested-commands.js';
+import { Duplex } from 'node:stream';
+import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
+import { isUnderWay } from '../../../../src/manager/volumes/changes.js';
+import { ShoalError } from '../../../../src/model/errors.js';
+import { stackLabel } from '../../../../src/model/service/stack-label.js';
+import type { TrashEntry } from '../../../../src/model/types.js';
+import { directoryVolumeName } from '../../../../src/model/volume/aliases.js';
 import type { World } from '../../world.js';
-import { composeFile } from '../features/command-line.js';
+import { callApi } from '../features/api-calls.js';
+import { composeFile, SimulatedCommand } from '../features/command-line.js';
 import type { Host } from '../hosts/host.js';
-import { contains } from './database.js';
+import {
+  type Client,
+  type Connection,
+  Dashboard,
+  DockerClient,
+  Dokploy,
+  type Edit,
+  Portainer,
+  Refusal,
+  ShoalClient,
+  stackToken,
+} from './clients.js';
+import { type Definition, isInStack, mountOf, type Storage, stack, storages } from './definitions.js';
 import { describeRecords } from './describe-records.js';
-import { Owner } from './owner.js';
-import { describeState } from './recoverable-data.js';
+import type { Removal } from './removals.js';
+import { hour_ms, isInVolume, WatchedCluster, writeIn } from './watched-cluster.js';
 
-const steps = 20;
-const directory = '/srv/db';
+const steps = 24;
 
-/** The owner of one database does ordinary things in random order, and in the end gets it back by following `shoal status`. */
-class OwnerScenario extends Owner {
-  /** The command that gives the service its labels. */
-  private protection = '';
-  private stateBackup: View | undefined;
+/** An owner with a stack and an application of Dokploy changes and removes them with every client, amid crashes and prunes, while days pass. */
+class OwnerScenario extends WatchedCluster {
+  /** The manager that the clients talk to. */
+  #gateway: Host | undefined;
+  readonly #connection: Connection = {
+    request: (method, path, body, headers) =>
+      this.complete(callApi(this.world, this.#gateway!, method, path, body, headers), 60_000).catch((error) => {
+        throw error instanceof ShoalError ? new Refusal(error.message) : error;
+      }),
+    shoal: async (line, fileText = '', token) => {
+      const { code, output } = await new SimulatedCommand(this.world, this.#gateway!, fileText, token).run(
+        line.split(' '),
+      );
+      if (code !== 0) throw new Refusal(output);
+      return output;
+    },
+  };
+  readonly #shoal = new ShoalClient(this.#connection);
+  readonly #commands = [this.#shoal, this.#shoal, new ShoalClient(this.#connection, stackToken)];
+  readonly #dokploy = new Dokploy(this.#connection);
+  readonly #clients: Client[] = [
+    ...this.#commands,
+    ...[DockerClient, DockerClient, Portainer, Dashboard].map((Kind) => new Kind(this.#connection)),
+  ];
+  readonly #definitions = [`${stack}_db`, `${stack}_web`, 'app'].map((name) => this.#drawDefinition(name));
+  /** By the ID of a stack's entry in the trash: the removal of its volumes. */
+  readonly #removedWithStack = new Map<string, Removal>();
 
   /** Each with its weight. */
-  private readonly actions: readonly [number, () => unknown][] = [
-    [3, () => this.followAnyAdvice()],
-    [3, () => this.prune()],
-    [3, () => this.switchOff()],
-    [2, () => this.switchOneOn()],
-    [2, () => this.reinstall()],
-    [2, () => this.removeNode()],
-    [2, () => this.makeMistake()],
-    [3, () => this.loseManagers()],
-    [1, () => this.removeVolume()],
-    [1, () => this.backUpState()],
-    [1, () => this.reboot()],
-    [1, () => this.pass(70_000)],
-    [1, () => this.attempt(`shoal volume backup ${this.volume}`)],
-    [1, () => this.change(`shoal volume restore --detach --force ${this.volume}`)],
-    [1, () => this.change(`shoal volume move --detach ${this.volume}`)],
-    [1, () => this.attempt('shoal service rollback --accept-data-loss --detach db')],
-    [1, () => this.type(this.protection)],
+  readonly #actions: readonly [number, () => unknown][] = [
+    [6, () => this.#deploy()],
+    [2, () => this.#update('release')],
+    [2, () => this.#update('replicas')],
+    [3, () => this.#update('storage')],
+    [1, () => this.#rollBack()],
+    [2, () => this.#removeService()],
+    [1, () => this.#removeStack()],
+    [2, () => this.#removeStackWithVolumes()],
+    [3, () => this.#removeVolume()],
+    [4, () => this.#restore()],
+    [1, () => this.#emptyTrash()],
+    [1, () => this.#createSecret()],
+    [1, () => this.#drain()],
+    [2, () => this.#crashContainer()],
+    [3, () => this.outages.begin(this.oneOf(this.cluster.hosts))],
+    [1, () => this.outages.begin(this.cluster.leader!)],
+    [2, () => this.skip(this.oneOf([24, 72, 144, 192]) * hour_ms)],
   ];
 
-  /** On the files and directories of a project. */
-  private readonly projectActions: typeof this.actions = [
-    [2, () => this.crash()],
-    [1, () => this.whileServing(() => this.release())],
-    [1, () => this.whileServing(() => this.scaleToZeroAndBack())],
-    [1, () => this.whileServing(() => this.removeAndDeploy())],
-    [2, () => this.whileServing(() => this.mountSomethingElse())],
-    [1, () => this.whileServing(() => this.drain())],
-  ];
-
-  private readonly removalActions: typeof this.actions = [[8, () => this.whileServing(() => this.removeAndRestore())]];
-
-  async run({ removesVolumes = false } = {}) {
+  async run() {
     const { world } = this;
     try {
-      await this.setUp();
-      const weighted = [...this.actions, ...this.projectActions, ...(removesVolumes ? this.removalActions : [])];
-      const actions = weighted.flatMap(([weight, action]) => Array<typeof action>(weight).fill(action));
+      await this.#setUp();
+      const actions = this.#actions.flatMap(([weight, action]) => Array<typeof action>(weight).fill(action));
       for (let step = 0; step < steps; step++) {
-        this.database.write();
-        if (!this.database.isServing && world.oneIn(3)) await this.followAnyAdvice();
-        else await this.oneOf(actions)();
-        await this.pass(world.between(1_000, world.oneIn(4) ? 30_000 : 4_000));
+        await this.#connect();
+        this.programs.writeAll();
+        if (world.oneIn(6)) world.after(world.between(0, 500), () => this.#disturb());
+        await this.oneOf(actions)();
+        this.#gateway = undefined;
+        await this.pass(world.between(500, this.oneOf([1_000, 4_000, 12_000])));
+        if (world.oneIn(4)) this.#prune();
       }
-      await this.recover();
+      await this.passWeek();
     } catch (error) {
       if (error instanceof Error)
-        error.message += `\n${[...this.diary, ...describeRecords(this.cluster.checks.latest(), this.volume)].join('\n')}`;
+        error.message += `\n${[...this.diary, ...describeRecords(this.cluster.checks.latest())].join('\n')}`;
       throw error;
     }
     return { trace: this.cluster.trace.digest(), ...this.counts, snapshots: this.repository.made.length };
   }
 
-  private async setUp(): Promise<void> {
-    const { world } = this;
-    this.watch();
-    await this.cluster.found({ 'shoal.volume.on-loss': 'wait', 'shoal.volume.backup.keep-within': '48h' });
-    await this.type(`shoal secret create restic ${composeFile}`);
-    if (!world.oneIn(4)) {
-      this.data.keepWithin_ms = 40_000;
-      await this.labelCluster({ 'shoal.volume.backup.keep-within': '40s' });
-    }
-    const first = this.oneOf(this.cluster.hosts);
-    const others = this.cluster.hosts.filter((host) => host !== first);
-    const Constraints = world.oneIn(5) ? [`node.hostname==${first.name}`] : [];
-    this.tell(`db is created on ${first.name} ${Constraints}`);
-    await this.setAvailability(others, 'pause');
-    const isBound = isDirectoryName(this.volume);
-    const Mounts = [{ Type: isBound ? 'bind' : 'volume', Source: isBound ? directory : this.volume, Target: '/data' }];
-    const Labels = !world.oneIn(3)
-      ? { 'shoal.project.paths': '{"/data":"./db"}' }
-      : { 'shoal.volume.directories': directory };
-    await this.call('POST', '/services/create', {
-      Name: 'db',
-      Labels: isBound ? Labels : {},
-      TaskTemplate: { ContainerSpec: { Image: 'db', Mounts }, Placement: { Constraints } },
-    });
-    await this.until('the database serves', () => this.database.isServing);
-    await this.activate();
-    await this.pass(1_000);
-    const keep = this.oneOf(['last=1', 'daily=7,weekly=4']);
-    const backups = (label: string) => ({
-      [label]: '@every 30s',
-      [`${label}.keep`]: keep,
-      [`${label}.repository`]: this.repository.location,
-      [`${label}.password`]: 'restic',
-      [`${label}.credentials`]: 'restic',
-    });
-    const scope = this.oneOf(['cluster', 'cluster', 'service', 'service', 'only copies']);
-    if (scope === 'cluster') await this.labelCluster(backups('shoal.backup'));
-    const copies = scope !== 'only copies' && world.oneIn(3) ? '' : '--volume-copies 1 --volume-interval 15s';
-    const labels = Object.entries(scope === 'service' ? backups('shoal.volume.backup') : {}).map(
-      ([name, value]) => `--label-add "${name}=${value}"`,
-    );
-    this.protection = `shoal service update --detach --force ${copies} ${labels.join(' ')} db`;
-    await this.type(this.protection);
-    if (scope === 'only copies') await this.pass(10_000);
-    else await this.until('there is a backup', () => Boolean(this.view.get('VolumeBackup', 'db.1')?.LastGood));
-    this.backUpState();
+  #drawDefinition(name: string): Definition {
+    const order = this.oneOf(['stop-first', 'start-first'] as const);
+    const hasStandby = isInStack(name) && this.world.oneIn(8);
+    return { name, storage: this.#drawStorage(name), replicas: this.oneOf([1, 1, 2]), release: 0, order, hasStandby };
   }
 
-  private async whileServing(act: () => Promise<void>): Promise<void> {
-    await this.awaitManagers();
-    if (this.database.isServing) await act();
+  #drawStorage(name: string): Storage {
+    return this.oneOf([...storages, 'anonymous' as const].filter((one) => one !== 'project' || isInStack(name)));
   }
 
-  private crash(): void {
-    const { engine, volumes } = this.database.home!;
-    this.tell('the database crashes');
-    for (const { id } of volumes.writersOf(this.volume)) engine.exit(id, 1);
+  async #setUp(): Promise<void> {
+    for (const host of this.cluster.hosts) host.connectEngine = async () => connectEngine(host);
+    await this.cluster.found();
+    await this.#connect();
+    if (this.world.oneIn(5)) await this.#enableBackups();
+    await this.#createSecret();
+    await this.#deployStack();
+    await this.#deployApplication();
+    await this.pass(this.world.between(500, 5_000));
   }
 
-  private async scaleToZeroAndBack(): Promise<void> {
-    await this.type('shoal service scale --detach db=0');
-    await this.pass(this.world.between(0, 20_000));
-    this.prune();
-    await this.type('shoal service scale --detach db=1');
-    await this.release(); // or a rollback would undo the scaling
-  }
-
-  private release(): Promise<void> {
-    return this.type(`shoal service update --detach --env-add AT=${this.now()} db`);
-  }
-
-  private async removeAndDeploy(): Promise<void> {
-    const spec = toJSON('ServiceSpec', this.view.byName('Service', 'db')!.Spec!);
-    await this.type('shoal service rm db');
-    await this.pass(this.world.between(0, 20_000));
-    this.prune();
-    this.tell('db is deployed again');
-    await this.call('POST', '/services/create', spec);
-  }
-
-  /** The invariants allow no loss here: all that the volume had must be in the trash. */
-  private async removeAndRestore(): Promise<void> {
-    const { database, world } = this;
-    const [spec, home] = [toJSON('ServiceSpec', this.view.byName('Service', 'db')!.Spec!), database.home!];
-    const deploy = async () => {
-      this.tell('db is deployed again');
-      await this.call('POST', '/services/create', spec);
+  /** They run after each jump of the clock. */
+  async #enableBackups(): Promise<void> {
+    await this.#shoal.run(`secret create restic ${composeFile}`, '', this.repository.password);
+    const labels = {
+      'shoal.backup': '@every 12h',
+      'shoal.backup.repository': this.repository.location,
+      'shoal.backup.password': 'restic',
+      'shoal.backup.credentials': 'restic',
     };
-    await this.type('shoal service rm db');
-    const isOff = home.raftID === 0 && world.oneIn(3);
-    if (isOff) {
-      this.tell(`${home.name} is switched off`);
-      home.powerOff();
-      await this.awaitManagers();
-    }
-    const { output } = await this.attempt(`shoal volume rm --node ${home.nodeID} ${this.volume}`);
-    const restore = commandIn(output, 'trash restore');
-    this.cluster.checks.volumes.giveUp(this.volume);
-    if (isOff) await this.switchOneOn(home);
-    await this.until('the name is free', () => !home.volumes.has(this.volume));
-    await this.pass(world.between(3_000, 20_000));
-    this.prune();
-    const removed = database.newest!;
-    const isDeployedFirst = world.oneIn(2);
-    if (isDeployedFirst) {
-      database.allowStart((found) => !contains(found, removed));
-      await deploy();
-      await this.pass(60_000, () => database.isServing);
-    }
-    await this.change(restore);
-    if (!isDeployedFirst) await deploy();
-  }
-
-  private async mountSomethingElse(): Promise<void> {
-    const source = this.oneOf(['source=renamed', 'type=bind,source=/srv/checkout', 'type=tmpfs']);
-    const flags = this.world.oneIn(4) ? '--mount-rm /data' : `--mount-add ${source},target=/data`;
-    const { code, output } = await this.attempt(`shoal service update --detach ${flags} db`);
-    assert.ok(
-      code !== 0 && /--accept-data-loss|shoal\.volume\.directories/.test(output),
-      `data is left behind: ${output}`,
-    );
-  }
-
-  private async drain(): Promise<void> {
-    const { nodeID } = this.database.home!;
-    await this.change(`shoal node drain --detach ${nodeID}`);
-    await this.type(`shoal node update --availability active ${nodeID}`);
-  }
-
-  /** Mostly the one with the database. */
-  private pickWorker(fits = (_host: Host) => true): Host | undefined {
-    const workers = this.cluster.hosts.filter((host) => host.raftID === 0 && fits(host));
-    const home = this.database.home!;
-    return workers.includes(home) && !this.world.oneIn(4) ? home : this.world.pick(workers);
-  }
-
-  private prune(): void {
-    this.tell('all machines that are on are pruned');
-    this.data.check();
-    for (const host of this.cluster.hosts) if (this.isOn(host)) host.volumes.prune();
-    this.data.check(({ host }) => host === undefined || this.isOn(host));
-  }
-
-  private switchOff(): void {
-    const host = this.pickWorker((one) => this.isOn(one));
-    if (host === undefined) return;
-    this.tell(`${host.name} is switched off`);
-    host.powerOff();
-  }
-
-  private async switchOneOn(host = this.pickWorker((one) => !this.isOn(one))): Promise<void> {
-    if (host === undefined) return;
-    this.tell(`${host.name} is switched on`);
-    await this.switchOn(host);
-  }
-
-  /** For maintenance, during which the nightly prune runs. */
-  private async reboot(): Promise<void> {
-    const host = this.pickWorker((one) => this.isOn(one));
-    if (host === undefined) return;
-    await this.type(`shoal node drain --keep-data ${host.nodeID}`);
-    host.powerOff();
-    await this.switchOneOn(host);
-    this.prune();
-    await this.type(`shoal node update --availability active ${host.nodeID}`);
-  }
-
-  private wipe(host: Host): void {
-    this.tell(`${host.name} is reinstalled`);
-    host.powerOff();
-    this.data.destroy(() => {
-      for (const name of host.engine.volumes.all.keys()) host.volumes.removeVolume(name);
-      host.volumes.directories.clear();
+    await this.propose(() => {
+      const cluster = this.view.cluster()!;
+      const Labels = { ...cluster.Spec?.Labels, ...labels };
+      return [updateIfUnchanged('Cluster', { ...cluster, Spec: { ...cluster.Spec, Labels } })];
     });
-    this.leave(host);
   }
 
-  private async reinstall(): Promise<void> {
-    const host = this.pickWorker()!;
-    this.wipe(host);
-    await this.awaitManagers();
-    await this.switchOn(host);
+  async #connect(): Promise<void> {
+    const { cluster, outages } = this;
+    const usable = () => cluster.managers.filter((one) => one.manager && !outages.has(one));
+    await this.until('a manager leads', () => usable().includes(cluster.leader!));
+    this.#gateway = this.oneOf(usable());
   }
 
-  private async removeNode(): Promise<void> {
-    await this.awaitManagers();
-    const node = this.world.pick([...this.view.list('Node')].filter(({ Status }) => Status?.State === 'down'));
-    if (node === undefined) return;
-    // The cluster no longer looks after what is on that machine, unless the database still needs it.
-    const there = this.data.all().filter(({ host }) => host?.nodeID === node.ID);
-    this.data.discard(
-      ({ host, state }) =>
-        there.some((one) => one.host === host && one.state === state) && !contains(this.database.newest, state),
-    );
-    await this.type(`shoal node rm --force --accept-data-loss ${node.ID}`);
+  /** In the middle of a command. */
+  #disturb(): void {
+    const host = this.oneOf(this.cluster.hosts);
+    if (this.world.oneIn(3)) this.#crashContainer();
+    else if (host !== this.#gateway) this.outages.begin(host);
   }
 
-  private removeVolume(): void {
-    const home = this.database.home!;
-    if (!this.isOn(home) || isDirectoryName(this.volume)) return;
-    this.tell(`the volume on ${home.name} is removed, with its containers`);
-    this.data.destroy(() => home.volumes.removeVolume(this.volume));
-    // The next task gets a new volume at once, also if a machine joins with a copy before it starts.
-    if (this.backupsAndCopies().length === 0) this.database.allowStart((found) => found === undefined);
+  #crashContainer(): void {
+    const { engine, name } = this.oneOf(this.cluster.hosts);
+    const container = this.world.pick(engine.running());
+    if (container === undefined) return;
+    this.tell(`${container.name} crashes on ${name}`);
+    engine.exit(container.id, 1);
   }
 
-  /** A copy is no backup: only snapshots must keep what the owner has deleted. */
-  private async makeMistake(): Promise<void> {
-    const { data, database, world } = this;
-    if (!database.isServing) return;
-    const before = database.newest!;
-    const isShrunk = before.isShrunk || world.oneIn(2);
-    this.tell(`${isShrunk ? 'most' : 'some'} data is deleted by mistake`);
-    data.discard(({ state }) => contains(before, state));
-    database.write({ parent: undefined, isShrunk });
-    if (world.oneIn(2)) await this.attempt(`shoal volume backup ${this.volume}`);
+  #prune(): void {
+    this.tell('all machines that are on are pruned');
+    for (const host of this.cluster.hosts) if (this.outages.isEngineUp(host)) host.volumes.prune();
+    this.data.check();
   }
 
-  private async change(command: string): Promise<void> {
-    await this.awaitManagers();
-    await this.attempt(command);
-    await this.awaitManagers();
-  }
-
-  private backUpState(): void {
-    this.tell('the state of the managers is backed up');
-    this.stateBackup = Store.copyOf(this.view);
-  }
-
-  private async loseManagers(): Promise<void> {
-    const { cluster, world, database } = this;
-    const wiped = this.oneOf([[], [], cluster.managers, cluster.managers, cluster.hosts]);
-    for (const host of wiped) this.wipe(host);
-    this.tell('the managers are restored');
-    // Nobody can know of data that is gone, or wait for a machine that the backup does not have as a running worker.
-    const [home, newest] = [database.home!, database.newest];
-    const node = this.stateBackup!.get('Node', home.nodeID);
-    const isAwaited = home === cluster.hosts[0] || (node?.Spec?.Role === 'worker' && node.Status?.State === 'ready');
-    const isWrittenOff = () => this.view.get('Node', home.nodeID)?.Spec?.Availability !== 'active';
-    database.allowStart(
-      (found) => found !== undefined && (!isAwaited || isWrittenOff() || home.volumes.read(this.volume) !== newest),
-    );
-    await this.restoreManagers(this.stateBackup!);
-    for (const host of wiped) if (!this.isOn(host) && world.oneIn(2)) await this.switchOneOn(host);
-  }
-
-  private async followAnyAdvice(): Promise<void> {
-    const command = this.world.pick((await this.readAdvice()).commands);
-    if (command !== undefined) await this.follow(command);
-  }
-
-  /** With whatever machines are on, the first advice leads to a running database, and that is not an empty one. */
-  private async recover(): Promise<void> {
-    const { database } = this;
-    for (let round = 0; ; round++) {
-      await this.pass(30_000, () => database.isServing);
-      if (database.isServing) return this.data.check();
-      const { commands, output } = await this.readAdvice();
-      const left = this.backupsAndCopies().filter(({ host }) => host === undefined || this.isOn(host));
-      // Data must come with a command. Without any, the owner may have to drop a constraint that names a node that is removed or down.
-      const [, unmet] =
-        /^ *(\S+) fails on .* (?:change the constraints|restart one that is down)\./m.exec(output) ?? [];
-      if (unmet && left.length === 0) commands.push(`shoal service update --detach --constraint-rm ${unmet} db`);
-      const [command] = commands.filter((one) => left.length === 0 || !one.includes('--start-empty'));
-      assert.ok(command && round < 6, `the status shows no way to ${left.map(describeState).at(-1)}\n${output}`);
-      await this.follow(command);
+  /** Resolves with the refusal, or ''. The owner mostly accepts the losses that a refusal names. */
+  async #attempt({ name }: Client, what: string, send: (accepted: string) => Promise<unknown>): Promise<string> {
+    this.tell(`${name}: ${what}`);
+    const accepted = new Set<string>();
+    try {
+      for (;;) {
+        const error = await send([...accepted].join()).then(
+          () => undefined,
+          (thrown: unknown) => thrown,
+        );
+        if (error === undefined) break;
+        if (!(error instanceof Refusal)) throw error;
+        const ids = /accept-data-loss=([a-z,]+)/.exec(error.message)?.[1]?.split(',') ?? [];
+        const accepts = ids.some((id) => !accepted.has(id)) && !this.world.oneIn(3);
+        this.tell(
+          `${accepts ? 'accepted' : 'refused'}: ${error.message
+            .replaceAll(/image db:1 could not.*?of the image\./gs, '')
+            .trim()
+            .replaceAll(/\s+/g, ' ')
+            .slice(0, 300)}`,
+        );
+        if (!accepts) return error.message;
+        for (const id of ids) accepted.add(id);
+        this.acceptedRefusal += error.message;
+      }
+    } finally {
+      this.acceptedRefusal = '';
     }
+    this.count(name);
+    if (accepted.size > 0) this.count('acceptedLosses');
+    return '';
+  }
+
+  #run(client: ShoalClient, line: string): Promise<string> {
+    return this.#attempt(client, line, (accepted) => client.run(line, accepted));
+  }
+
+  #clientThatCan<Name extends keyof Client>(ability: Name, service = stack) {
+    const clients =
+      isInStack(service) || service === stack ? this.#clients : [this.#dokploy, ...this.#clients.slice(3), this.#shoal];
+    return this.oneOf(clients.filter((client) => ability in client)) as Client & Required<Pick<Client, Name>>;
+  }
+
+  #pickDeployed(): Definition | undefined {
+    return this.world.pick(this.#definitions.filter(({ name }) => this.view.byName('Service', name)));
+  }
+
+  /** The owner takes an edit back if it is refused. */
+  async #edit(definition: Definition, edit: Edit, send: () => Promise<string>): Promise<void> {
+    const former = { ...definition };
+    if (edit === 'release') definition.release++;
+    if (edit === 'replicas') definition.replicas = (definition.replicas + this.world.between(1, 2)) % 3;
+    if (edit === 'storage') definition.storage = this.#drawStorage(definition.name);
+    if (await send()) Object.assign(definition, former);
+  }
+
+  #deploy(): Promise<void> {
+    const definition = this.oneOf(this.#definitions);
+    const send = () => (isInStack(definition.name) ? this.#deployStack() : this.#deployApplication());
+    return this.#edit(definition, this.oneOf(['release', 'release', 'release', 'replicas', 'storage']), send);
+  }
+
+  #deployStack(): Promise<string> {
+    const services = this.#definitions.slice(0, this.world.oneIn(6) ? 1 : 2);
+    const client = this.#clientThatCan('deploy');
+    return this.#attempt(client, `deploy ${services.map(describe)}`, (accepted) => client.deploy(services, accepted));
+  }
+
+  #deployApplication(): Promise<string> {
+    const [client, app] = [this.#dokploy, this.#definitions.at(-1)!];
+    return this.#attempt(client, `deploy ${describe(app)}`, (accepted) => client.update(app, 'release', accepted));
+  }
+
+  async #update(edit: Edit): Promise<void> {
+    const definition = this.#pickDeployed();
+    if (definition === undefined) return this.#deploy();
+    const client = this.#clientThatCan('update', definition.name);
+    const send = (accepted: string) => client.update(definition, edit, accepted);
+    await this.#edit(definition, edit, () => this.#attempt(client, `new ${edit} of ${describe(definition)}`, send));
+  }
+
+  async #rollBack(): Promise<void> {
+    const { name } = this.#pickDeployed() ?? {};
+    if (name === undefined) return;
+    const client = this.#clientThatCan('rollBack', name);
+    await this.#attempt(client, `rollback ${name}`, (accepted) => client.rollBack(name, accepted));
+  }
+
+  async #removeService(): Promise<void> {
+    const { name } = this.#pickDeployed() ?? {};
+    if (name === undefined) return;
+    const client = this.#clientThatCan('removeService', name);
+    await this.#attempt(client, `service rm ${name}`, (accepted) => client.removeService(name, accepted));
+  }
+
+  #removeStack(): Promise<string> {
+    const client = this.#clientThatCan('removeStack');
+    return this.#attempt(client, 'stack rm', (accepted) => client.removeStack(accepted));
+  }
+
+  async #removeStackWithVolumes(): Promise<void> {
+    const hostPaths = this.#definitions.map(({ name }) => directoryVolumeName(mountOf(name, 'host')!.Source!));
+    const removal = this.removals.ask({
+      matches: (one) =>
+        !one.copyID && isInStack(writeIn(one)?.task.ServiceName ?? '') && !hostPaths.includes(one.volume),
+    });
+    const services = [...this.view.list('Service')].filter(({ Spec }) => isInStack(Spec!.Name));
+    const refusal = await this.#run(this.oneOf(this.#commands), `stack rm --volumes ${stack}`);
+    if (refusal.includes('--accept-data-loss')) this.removals.withdraw(removal);
+    if (refusal === '') for (const { ID } of services) this.#removedWithStack.set(ID, removal);
+  }
+
+  async #removeVolume(): Promise<void> {
+    const all = [...this.view.list('Volume')].filter(({ Owner, IsGivenUp }) => Owner?.ServiceName && !IsGivenUp);
+    const unused = all.filter(({ Owner }) => !this.view.byName('Service', Owner!.ServiceName));
+    const name = (this.world.pick(unused) ?? this.world.pick(all))?.Description?.Name;
+    if (name === undefined) return;
+    const removal = this.removals.ask({ matches: (one) => isInVolume(one, [name]) });
+    // Docker's client would hand other names to the engine.
+    const client = /-(data|other|\d)$/.test(name) ? this.#clientThatCan('removeVolume') : this.oneOf(this.#commands);
+    const refusal = await this.#attempt(client, `volume rm ${name}`, () => client.removeVolume(name));
+    if (/is in use|not found|did not create|not created/.test(refusal)) this.removals.withdraw(removal);
+  }
+
+  /** Those of the client's stack, if it has a token. */
+  async #entriesFor({ token }: ShoalClient): Promise<TrashEntry[]> {
+    const list = await this.#connection.request('GET', '/shoal/trash').catch(() => ({}));
+    const { Entries = [] } = list as { Entries?: TrashEntry[] };
+    await this.#connect();
+    return Entries.filter(({ Stack }) => !token || Stack === stack);
+  }
+
+  async #restore(): Promise<void> {
+    const client = this.oneOf(this.#commands);
+    const entry = this.world.pick(await this.#entriesFor(client));
+    if (entry === undefined) return;
+    const restore = () => this.#run(client, `trash restore ${entry.ID}`);
+    this.tell(`${entry.ID} is the ${entry.Kind} ${entry.Name}`);
+    let refusal = await restore();
+    if (refusal.includes(`shoal stack rm ${stack} &&`)) refusal = (await this.#removeStack()) || (await restore());
+    if (refusal !== '') return;
+    this.count('restores');
+    const removal = this.#removedWithStack.get(entry.ID);
+    // Whichever volumes the daemon takes for the stack's, these must come back.
+    for (const one of this.data.all())
+      if (removal && one.copyID && this.removals.includes(removal, one.state) && !this.removals.isDue(one.state)) {
+        this.removals.restore(one.state);
+      }
+    await this.pass(10_000, () => ![...(this.cluster.leader?.view?.list('VolumeChange') ?? [])].some(isUnderWay));
+  }
+
+  async #emptyTrash(): Promise<void> {
+    const client = this.oneOf(this.#commands);
+    const all = await this.#entriesFor(client);
+    const one = this.world.oneIn(2) ? this.world.pick(all) : undefined;
+    const ask = (entry: TrashEntry) => this.removals.ask({ matches: this.contentsOf(entry), delay_ms: 0 });
+    const asked = (one ? [one] : all).map((entry) => [entry.ID, ask(entry)] as const);
+    const line = `trash empty ${one?.ID ?? ''}`.trim();
+    await this.#attempt(client, line, async () => {
+      const output = await client.run(line);
+      // A copy stays if it may be the last of data that nobody has removed.
+      for (const [id, removal] of asked) if (output.includes(`--force ${id}`)) this.removals.withdraw(removal);
+    });
+  }
+
+  async #createSecret(): Promise<void> {
+    const line = `secret create --label ${stackLabel}=${stack} ${stack}_key${this.diary.length} ${composeFile}`;
+    await this.#attempt(this.#shoal, line, () => this.#shoal.run(line, '', 'value'));
+  }
+
+  async #drain(): Promise<void> {
+    const { nodeID } = this.oneOf(this.cluster.hosts);
+    await this.#run(this.#shoal, `node drain --detach ${nodeID}`);
+    await this.pass(this.world.between(0, 15_000));
+    await this.#connect();
+    await this.activate();
   }
 }
 
-export function simulateOwner(world: World, seed: number) {
-  const managers = seed % 8 === 0 ? 3 : 1;
-  const volume = seed % 3 === 0 ? directoryVolumeName(directory) : 'data';
-  return new OwnerScenario(world, managers, volume).run();
+const describe = ({ name, replicas, storage, order, hasStandby }: Definition) =>
+  `${name} (${replicas} on ${storage}, ${order}${hasStandby ? ', standby' : ''})`;
+
+/** The part of an engine's API with which a manager asks whether it has a volume. */
+function connectEngine({ engine }: Host): Duplex {
+  return new Duplex({
+    read() {},
+    write(request, _encoding, done) {
+      const [, path] = /^GET (\S+)/.exec(String(request)) ?? [];
+      const status = engine.volumes.all.has(path?.replace('/volumes/', '') ?? '') ? '200 OK' : '404 Not Found';
+      if (path) this.push(`HTTP/1.1 ${status}\r\nContent-Length: 2\r\n\r\n{}`);
+      done();
+    },
+  });
 }
 
-/** The same owner also moves the volume to the trash, and brings it back. */
-export const simulateRemovingOwner = (world: World, seed: number) =>
-  new OwnerScenario(world, seed % 4 === 0 ? 3 : 1, 'data').run({ removesVolumes: true });
+export const simulateOwner = (world: World, seed: number) => new OwnerScenario(world, seed % 4 === 0 ? 3 : 1).run();

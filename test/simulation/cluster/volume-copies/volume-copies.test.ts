@@ -14,5 +14,5 @@ describe('copies and backups of volumes in a simulated cluster', function () {
     simulateSeeds('volume-backups', { short: 1, full: 6 }, ['snapshots', 'restores']));
 
   it('keep the newest good data recoverable while their owner does ordinary things in random order', () =>
-    simulateSeeds('owner', { short: 1, full: 10 }, ['snapshots', 'advice']));
+    simulateSeeds('owner-recovery', { short: 1, full: 10 }, ['snapshots', 'advice']));
 });

@@ -64,11 +64,11 @@ export abstract class DataScenario extends ScriptedScenario {
     return this.complete(callApi(this.world, this.cluster.leader!, method, path, body));
   }
 
-  protected async complete<T>(work: Promise<T>): Promise<T> {
+  protected async complete<T>(work: Promise<T>, limit_ms = 10_000): Promise<T> {
     let hasEnded = false;
     const note = () => (hasEnded = true);
     work.then(note, note);
-    await this.pass(10_000, () => hasEnded);
+    await this.pass(limit_ms, () => hasEnded);
     assert.ok(hasEnded, 'a request got no answer');
     return work;
   }
