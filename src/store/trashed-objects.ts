@@ -1,12 +1,12 @@
 import { encode } from '../model/encoding/codec.js';
 import { stackOf } from '../model/service/stack-label.js';
-import type { Operation, Service, Transaction, TrashedObject } from '../model/types.js';
+import type { Deployment, GitSource, Operation, Service, Transaction, TrashedObject } from '../model/types.js';
 import type { ObjectKind } from './kinds.js';
 import { referencedNetworkIDs } from './networks.js';
 import type { StagedChanges } from './staged-changes.js';
 
 /** In the order of a restore. */
-export const trashedKinds = ['Secret', 'Config', 'Deployment', 'Network', 'Service'] as const;
+export const trashedKinds = ['Secret', 'Config', 'Deployment', 'Network', 'Service', 'GitSource'] as const;
 export type TrashedKind = (typeof trashedKinds)[number];
 
 /**
@@ -21,22 +21,27 @@ export function trashedObjectOf(
   const kind = trashedKinds.find((one) => one === Kind);
   const object = kind && staged.get(kind, ID);
   if (Action !== 'remove' || !kind || !object) return undefined;
-  const Stack = stackOf(object);
+  const source = kind === 'GitSource' ? (object as GitSource) : undefined;
+  const Stack = source?.ID ?? stackOf(object as Service);
+  // The leader removes a stack's history.
+  const author = kind === 'Deployment' ? (object as Deployment).Author : Actor;
   const IsPruned = Operations.some(({ Deployment }) => Deployment);
   const hasServices = [...staged.list('Service')].some((one) => one !== object && stackOf(one) === Stack);
   const networkIDs = kind === 'Service' ? referencedNetworkIDs(object as Service) : [];
   const networks = networkIDs.flatMap((id) => staged.get('Network', id) ?? []);
   return {
-    ID,
+    ID: source?.WebhookID ?? ID,
     Version: null,
     CreatedAt: '',
     UpdatedAt: '',
     Stack,
-    TokenName: Actor?.Kind === 'token' ? Actor.Name : '',
+    TokenName: author?.Kind === 'token' ? author.Name : '',
     SizeBytes: encode(kind, object).length,
     IsPruned,
-    IsStackEmpty: Stack !== '' && !IsPruned && !hasServices,
+    IsStackEmpty: Stack !== '' && !source && !IsPruned && !hasServices,
     NetworkNames: Object.fromEntries(networks.map((one) => [one.ID, one.Spec!.Name])),
+    ...(source &&
+      Operations.some((one) => one.ID === source.TokenID) && { Token: staged.get('AccessToken', source.TokenID) }),
     [kind]: object,
   };
 }

@@ -23,6 +23,8 @@ export interface CliEnvironment {
   /** A directory whose files can be read in addition to `files`. */
   folder?: string;
   input?: string;
+  /** `input` is typed at a terminal. */
+  isTyped?: boolean;
   /** The width of the terminal; undefined when standard output is no terminal. */
   columns?: number;
   /** Where the clock starts, instead of `now_ms`. */
@@ -66,7 +68,9 @@ export async function cli(
       out,
       err,
       input:
-        environment.input === undefined ? new PassThrough().end() : Readable.from([Buffer.from(environment.input)]),
+        environment.input === undefined
+          ? new PassThrough().end()
+          : Object.assign(Readable.from([Buffer.from(environment.input)]), { isTTY: environment.isTyped }),
       env: environment.env ?? {},
       clock: {
         now: () => (environment.start_ms ?? now_ms) + elapsed_ms,

@@ -22,7 +22,7 @@ import type {
   VolumeWorkStatusInit,
 } from '../../src/model/types.js';
 import { isDirectoryName } from '../../src/model/volume/aliases.js';
-import { copyVolumeName, volumeNamesOf } from '../../src/model/volume/copies.js';
+import { copyVolumeName, keepsItsName, volumeNamesOf } from '../../src/model/volume/copies.js';
 import { ApiFixture } from './api-fixture.js';
 import { cli } from './cli.js';
 import { VolumeHarness } from './manager/volume-harness.js';
@@ -40,6 +40,11 @@ class WorkingNodes extends VolumeHarness {
 
   /** The volumes and directories in which nodes find no files. */
   readonly emptied = new Set<string>();
+
+  /** `NODE:NAME` of the directories that have files. */
+  readonly directories = new Set<string>();
+  /** Why installations fail. */
+  failure = '';
 
   override report(task: Task, state: TaskState, more: TaskStatusInit = {}): void {
     const volumes = task.VolumesWithData?.Volumes.find(({ Name }) => this.emptied.has(Name))?.Name;
@@ -88,9 +93,15 @@ class WorkingNodes extends VolumeHarness {
       for (const name of Volumes)
         if (!isDirectoryName(name) && !this.engine(NodeID).has(name)) this.createVolume(NodeID, name);
     if (Action === 'restore') this.#copies.set(CopyID, `backup ${Restore!.SnapshotID[0]}`);
+    if (Action === 'remove') for (const { Name } of work.Volumes.filter(keepsItsName)) this.removeVolume(NodeID, Name);
+    if (this.failure && Action === 'install') return { State: 'failed', Err: this.failure };
     if (Action !== 'install' && Action !== 'set-aside') return {};
     for (const name of Volumes) this.emptied.delete(name);
-    const HadData = Volumes.filter((name) => this.engine(NodeID).delete(name)).length > 0;
+    const HadData =
+      Volumes.filter((name) => this.engine(NodeID).delete(name) || this.directories.delete(`${NodeID}:${name}`))
+        .length > 0;
+    if (Action === 'install')
+      for (const name of Volumes.filter(isDirectoryName)) this.directories.add(`${NodeID}:${name}`);
     for (const name of Action === 'install' ? Volumes.filter((one) => !isDirectoryName(one)) : []) {
       this.createVolume(NodeID, name);
       this.contents.set(this.engine(NodeID).get(name)!, this.#copies.get(CopyID) ?? CopyID);

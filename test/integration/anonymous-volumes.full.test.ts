@@ -61,7 +61,7 @@ describe('the data in anonymous volumes, on a real engine', function () {
     await engine('volume', 'prune', '-f');
     await create('db', 'app:2');
     assert.equal(await inTask('db', 'cat /db/rows'), 'rows');
-    const [discard] = /shoal volume discard .*/.exec(await said('service rm db'))!;
+    const [discard] = /shoal trash empty .*/.exec(await said('service rm db'))!;
     await printed('volume ls --no-size', /db.1.anon.db \(copy\)/);
     await run(discard);
     await eventually(async () => (await engine('volume', 'ls', '-q')) || undefined);

@@ -97,4 +97,59 @@ describe("a stack's data on a worker with a real engine", function () {
       (await onEngine(worker(), 'volume', 'ls', '-q')).find((name) => name.includes('copy')),
     );
   });
+
+  it('stays with a global service through crashes, and comes back from the trash with it', async () => {
+    await dockerOutput(
+      manager(),
+      ...splitWords(
+        'service create -d --no-resolve-image --name agent --mode global --constraint node.hostname==node2 --restart-delay 1s --stop-grace-period 1s --mount dst=/spool shoal/web:1',
+      ),
+    );
+    const awaitSpool = (line: string, expected: string) =>
+      eventually(async () => {
+        const { stdout, stderr } = await shoal(manager(), 'exec', 'agent', 'sh', '-c', line);
+        return stdout.trim() === expected ? undefined : stdout + stderr + (await run('service ps --no-trunc agent'));
+      });
+    await awaitSpool('echo queued | tee /spool/a', 'queued');
+    await eventually(async () =>
+      /without the data/.test((await shoal(manager(), ...splitWords('service update --dry-run --force agent'))).stderr)
+        ? undefined
+        : 'the write is not noticed',
+    );
+    for (let crashes = 0; crashes < 2; crashes++) {
+      await onEngine(worker(), 'kill', ...(await onEngine(worker(), 'ps', '-qf', 'name=^agent')));
+      await awaitSpool('cat /spool/a', 'queued');
+      await eventually(async () => (await trash())[0]);
+    }
+    await run('service rm agent');
+    await eventually(async () => (await onEngine(worker(), 'ps', '-aqf', 'name=^agent'))[0]);
+    await prune();
+    assert.equal((await trash()).length, 1);
+    await run('trash restore agent');
+    await awaitSpool('cat /spool/a', 'queued');
+    await eventually(async () => (await trash())[0]);
+  });
+
+  it("goes to the trash from a global service's project directory on each node, and comes back", async () => {
+    const text =
+      'x-shoal: { files: [./spool] }\nservices: {agent: {image: "shoal/web:1", stop_grace_period: 1s, volumes: ["./spool:/spool"], deploy: {mode: global}}}';
+    await run(
+      `stack deploy --resolve-image never -c ${newProject({ 'compose.yml': text, 'spool/logo': '' }).file} logs`,
+    );
+    const path = '/srv/shoal/logs/project/spool';
+    const inTask = async (host: ReturnType<typeof worker>, line: string) => {
+      await eventually(async () =>
+        (await onEngine(host, 'ps', '-qf', 'name=^logs_agent')).length === 1
+          ? undefined
+          : run('stack ps --no-trunc logs'),
+      );
+      return onEngine(host, 'exec', ...(await onEngine(host, 'ps', '-qf', 'name=^logs_agent')), 'sh', '-c', line);
+    };
+    for (const [at, host] of lab().hosts.entries()) await inTask(host, `echo ${at} >/spool/a`);
+    await run('stack rm --volumes logs');
+    assert.deepEqual(await trash(), [path, path]);
+    for (const host of lab().hosts) assert.equal((await host.exec(['ls', path])).stdout, '');
+    await run('trash restore logs');
+    for (const [at, host] of lab().hosts.entries()) assert.deepEqual(await inTask(host, 'cat /spool/a'), [String(at)]);
+  });
 });

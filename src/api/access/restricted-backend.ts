@@ -81,7 +81,7 @@ function restrictManager(
     async propose(transaction, term) {
       const { Operations = [] } = transaction;
       authorizeChange(caller, manager.view, Operations);
-      if (!isRehearsal) checkChange(show(manager.view), Operations, Date.parse(transaction.Time ?? ''));
+      if (!isRehearsal) checkChange(caller, show(manager.view), Operations, Date.parse(transaction.Time ?? ''));
       const change = describeChange(Operations, manager.view); // before: what is removed has its name only now
       const Actor = actor();
       const lastChange = { Kind: Actor.Kind, Name: Actor.Name, At: transaction.Time ?? '' };

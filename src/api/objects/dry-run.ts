@@ -40,7 +40,7 @@ export async function sendDryRun(
 ): Promise<void> {
   authorizeChange(context.caller, wholeView(manager.view), operations);
   const view = await manager.read();
-  checkChange(view, operations, api.clock.now());
+  checkChange(context.caller, view, operations, api.clock.now());
   if (context.caller.stack !== '') {
     try {
       checkOperations(wholeView(view), operations, api.clock.now()); // others may have the name, or the port

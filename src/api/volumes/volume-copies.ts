@@ -1,4 +1,4 @@
-import { changesUnderWay } from '../../manager/volumes/changes.js';
+import { changesUnderWay, copyInPlaceOn } from '../../manager/volumes/changes.js';
 import { shownText, withHostPaths } from '../../manager/volumes/shown-text.js';
 import { copiesToContinueFrom, isPromotable, standbysIn } from '../../manager/volumes/standby.js';
 import { complete } from '../../model/encoding/codec.js';
@@ -69,9 +69,7 @@ export function listedVolumesOf(view: View, nodeID: string): Volume[] {
 /** Of a volume that is part of a copy, has standbys, or takes part in a change. */
 export function moveDetailsOf(view: View, volume: Volume): Partial<VolumeDetails> {
   const [name, { NodeID }] = [nameOfVolume(volume), volume];
-  const inPlace = [...view.list('VolumeCopy')].find(
-    (copy) => copy.IsInPlace && copy.NodeID === NodeID && volumeNamesOf(copy).includes(name),
-  );
+  const inPlace = copyInPlaceOn(view, NodeID, name);
   const part = inPlace ? { copy: inPlace, of: name } : partOfCopy(view, volume);
   if (part !== undefined) {
     const { Purpose } = part.copy;

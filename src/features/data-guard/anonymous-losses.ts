@@ -13,7 +13,6 @@ import { joinedNames } from '../../model/text.js';
 import { trash_days } from '../../model/trash.js';
 import type { Service, Task, VolumeContents, VolumeLocation } from '../../model/types.js';
 import { anonymousVolumeName, parseAnonymousName, slotTemplate } from '../../model/volume/aliases.js';
-import { volumeNamesOf } from '../../model/volume/copies.js';
 import { unpinnedLabel } from '../../model/volume/host-mounts.js';
 import {
   imageIdentitiesOf,
@@ -31,6 +30,8 @@ import { type WritableMount, writableMountsOf } from '../volume-data/mounts/writ
 import type { DataChange, DataLoss } from './data-change.js';
 
 interface LostVolume {
+  /** The trash cannot take it. */
+  hasDriver?: boolean;
   target: string;
   /** Undefined if its node has not reported them. */
   contents: VolumeContents | undefined;
@@ -47,7 +48,11 @@ export function lostAnonymousVolumes(view: View, service: Service, task: Task): 
       (mount) => mount.kind === 'anonymous' || (mount.kind === 'driver' && !namedMountAt(task.Spec, mount.target)),
     )
     .filter((mount) => !isHandedOn(view, service, task, mount))
-    .map(({ source, target }) => ({ target, contents: contentsOfVolume(view, task, source) }))
+    .map(({ kind, source, target }) => ({
+      hasDriver: kind === 'driver',
+      target,
+      contents: contentsOfVolume(view, task, source),
+    }))
     .filter(mayHaveData);
 }
 
@@ -115,16 +120,9 @@ export function anonymousOfRemoved({ before, after }: DataChange, service: Servi
       const message = `the former anonymous volume at ${target} of ${Name} is deleted from ${node} in ${trash_days} days. This does not affect the mount that replaced it`;
       return { services: [Name], message };
     }
-    // The new copy has no ID yet, so only its node can tell it from older ones.
-    const older = [...before.list('VolumeCopy')].filter(
-      (copy) => !copy.IsDiscarded && volumeNamesOf(copy).includes(name),
-    );
-    const advice = older.some(({ NodeID }) => NodeID === location.NodeID)
-      ? ''
-      : `. To delete it now: shoal volume discard ${older.length > 0 ? `--node ${node} ` : ''}${name}`;
     return {
       services: [Name],
-      message: `the data in ${target} of ${Name} stays on ${node} for ${trash_days} days, for a new service of that name, and is then deleted${advice}`,
+      message: `the data in ${target} of ${Name} stays on ${node} for ${trash_days} days, for a new service of that name, and is then deleted. To delete it now, with its older copies: shoal trash empty ${name}`,
       remedy:
         renamed && `deploy ${Name} with a named volume at ${target} before you rename it to ${renamed.Spec!.Name}`,
     };
@@ -132,7 +130,7 @@ export function anonymousOfRemoved({ before, after }: DataChange, service: Servi
   const deleted = [...before.tasksOfService(service.ID)]
     .filter((task) => isServing(task) && task.JobIteration === null)
     .flatMap((task) => lostAnonymousVolumes(before, service, task))
-    .filter(({ contents }) => contents === 'data' || contents === 'mixed');
+    .filter(({ hasDriver, contents }) => hasDriver && (contents === 'data' || contents === 'mixed'));
   const message = `this deletes the data in ${pathsOf(deleted)}, where the tasks of ${Name} have anonymous volumes`;
   return deleted.length > 0 ? [...ofKept, { services: [Name], message, remedy: copyAdvice(Name, deleted) }] : ofKept;
 }

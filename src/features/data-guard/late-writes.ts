@@ -1,5 +1,5 @@
 import { type FeatureStatus, newProblem } from '../../manager/status/judgement.js';
-import { abbreviatedList, nodeDisplayName, nodeNameByID, nodeReferenceByID } from '../../model/node/node-names.js';
+import { abbreviatedList, nodeDisplayName, nodeNameByID } from '../../model/node/node-names.js';
 import { quoteShellWord } from '../../model/shell-words.js';
 import type { Problem } from '../../model/status/report.js';
 import type { Node, Service, Task, VolumeCopy, VolumeDescription } from '../../model/types.js';
@@ -54,20 +54,16 @@ function leftBehindProblem(view: View, copy: VolumeCopy): Problem | undefined {
     Severity: 'warning',
     Message: `${Retired.ServiceName} runs without the files that its former task left in ${targetOf(volume)} on ${node}`,
     Details: `They are in the engine's volume ${IsInPlace ? volume.Name : copyVolumeName(ID, volume.Name)} there, until ${shortTime(ExpiresAt)}`,
-    ...recoveryOf(view, copy, service),
+    ...recoveryOf(copy, service),
     Facts: { service: Retired.ServiceName, serviceID: service.ID, node, nodeID: NodeID, copy: ID },
   });
-  return { ...problem, Alternatives: [{ Remedy: 'If you do not need them:', Command: `shoal volume discard ${ID}` }] };
+  return { ...problem, Alternatives: [{ Remedy: 'If you do not need them:', Command: `shoal trash empty ${ID}` }] };
 }
 
-function recoveryOf(view: View, { ID, IsInPlace, Volumes }: VolumeCopy, { Spec }: Service) {
+function recoveryOf({ ID, IsInPlace, Volumes }: VolumeCopy, { Spec }: Service) {
   const volume = Volumes[0]!;
   const Remedy = 'To continue with them, instead of what was written since:';
-  if (!IsInPlace) {
-    const current = [...view.volumesNamed(volume.Name)].find(({ IsGivenUp }) => !IsGivenUp);
-    const from = current ? `--from ${nodeReferenceByID(view, current.NodeID)} ` : '';
-    return { Remedy, Command: `shoal volume promote --copy ${ID} ${from}${volume.Name}` };
-  }
+  if (!IsInPlace) return { Remedy, Command: `shoal trash restore ${ID}` };
   if (Spec!.Mode?.Replicated?.Replicas !== 1) return { Remedy: 'Copy the files that you need out of that volume.' };
   const mount = quoteShellWord(`source=${volume.Name},target=${targetOf(volume)}`);
   return { Remedy, Command: `shoal service update --mount-add ${mount} ${Spec!.Name}` };

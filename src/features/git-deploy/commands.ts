@@ -30,7 +30,7 @@ export const gitCommands: FeatureCommands = {
     entry('resume', 'Deploy new commits of one or more paused stacks again', () => sources().then((m) => m.gitResume)),
     entry(
       ['rm', 'remove'],
-      'Disconnect one or more stacks from git, and delete their keys and variables; the services keep running',
+      'Disconnect one or more stacks from git, and move their keys and variables to the trash; the services keep running',
       () => sources().then((m) => m.gitRm),
     ),
   ],

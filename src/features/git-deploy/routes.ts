@@ -17,7 +17,7 @@ import { requestRun } from './api/request-run.js';
 import { authorizeSourceChange, removeOwnToken } from './api/source-rights.js';
 import { GitWatcher } from './leader/watcher.js';
 import { readRunLog, removeLogsOfFormerRuns } from './run-logs.js';
-import { runStatusOf } from './runs.js';
+import { runStatusOf, withCancelledRuns } from './runs.js';
 
 const path = '/shoal/stacks/{name}/git';
 
@@ -65,11 +65,19 @@ async function deploy(api: Api, context: RequestContext): Promise<void> {
 
 async function removeSource(api: Api, context: RequestContext): Promise<void> {
   const manager = requireManager(api);
-  const view = await manager.read();
-  const { ID } = requireSource(view, context.params.name!);
-  authorizeSourceChange(context.caller, view, ID, 'removing the repository');
-  const logs = removeLogsOfFormerRuns(view, { ID, Runs: [] });
-  await propose(api, manager, [{ Action: 'remove', Kind: 'GitSource', ID }, ...logs, ...removeOwnToken(view, ID)]);
+  await retryOnConflict(async () => {
+    const view = await manager.read();
+    // A restore must not resume a run that was asked for days ago.
+    const source = withCancelledRuns(requireSource(view, context.params.name!), 'the stack was disconnected');
+    const { ID } = source;
+    authorizeSourceChange(context.caller, view, ID, 'removing the repository');
+    await propose(api, manager, [
+      updateIfUnchanged('GitSource', source),
+      { Action: 'remove', Kind: 'GitSource', ID, ToTrash: true },
+      ...removeLogsOfFormerRuns(view, { ID, Runs: [] }),
+      ...removeOwnToken(view, ID),
+    ]);
+  });
   sendEmpty(context, 204);
 }
 

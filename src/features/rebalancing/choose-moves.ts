@@ -7,7 +7,7 @@ import type { Slot } from '../../manager/reconcile/slots/slot.js';
 import { isOlder } from '../../manager/reconcile/slots/task-state.js';
 import { parseTime } from '../../manager/reconcile/time.js';
 import { isSuccessor } from '../../manager/reconcile/updates/rolling-update.js';
-import { anonymousMountsOf, hasVolumeOfNode, writesToHost } from '../../manager/volumes/task-volumes.js';
+import { hasDataOnNode } from '../../manager/volumes/service-data.js';
 import { isOneOf } from '../../model/collections.js';
 import { explained, reason } from '../../model/reasons/reasons.js';
 import { namespaceService } from '../../model/service/container-options/shared-namespaces.js';
@@ -100,7 +100,7 @@ function sharedServices(view: View): ReadonlySet<string> {
   return new Set([...view.list('Service')].flatMap(({ Spec }) => namespaceService(Spec?.Labels ?? {}) ?? []));
 }
 
-/** Whether the service's tasks can be replaced elsewhere without anything being lost or interrupted. */
+/** Whether the service's tasks can be replaced elsewhere without an interruption. */
 function mayMove({ Spec, UpdateStatus }: Service): boolean {
   const replicas = Spec?.Mode?.Replicated?.Replicas ?? 0;
   const template = Spec?.TaskTemplate;
@@ -114,8 +114,7 @@ function mayMove({ Spec, UpdateStatus }: Service): boolean {
   if (isOneOf(UpdateStatus?.State, ['updating', 'paused', 'rollback_started', 'rollback_paused'])) return false;
   if (Spec.EndpointSpec?.Ports.some(({ PublishMode }) => PublishMode === 'host')) return false;
   if (isAttachedToHost(Spec)) return false;
-  if (namespaceService(Spec.Labels) !== undefined) return false;
-  return !writesToHost(template);
+  return namespaceService(Spec.Labels) === undefined;
 }
 
 /** Whether the successor of a moved task did not start elsewhere, or ended there. A later change of the nodes may have mended that. */
@@ -154,12 +153,10 @@ class ServiceMoves {
         runningTask !== undefined &&
         nodes.condition(runningTask.NodeID) === 'usable' &&
         !this.onProbation.has(runningTask.NodeID);
-      return isMovable && runningTask.Rebalancing === '' && !hasVolumeOfNode(context.view, runningTask)
+      return isMovable && runningTask.Rebalancing === '' && !hasDataOnNode(context.view, runningTask)
         ? [runningTask]
         : [];
     });
-    const anonymous = anonymousMountsOf(context.view, movable);
-    movable = movable.filter(({ ID }) => !anonymous.has(ID));
     const chosen: Task[] = [];
     while (chosen.length < count && movable.length > 0) {
       // The youngest first: those came while a node was away, and have the least in caches and connections.

@@ -4,7 +4,7 @@ import { withDataGuard } from '../../cli/base/data-loss.js';
 export const volumeDataCommands: FeatureCommands = {
   group: 'volume',
   commands: [
-    entry('discard', 'Remove a copy of a volume, such as the old copy left by a move', () =>
+    entry('discard', 'Permanently delete a standby copy of a volume, or a copy in the trash', () =>
       import('./cli/discard-command.js').then((m) => m.volumeDiscard),
     ),
     entry('move', 'Move a volume to another node, with the tasks that use it', () =>

@@ -1,6 +1,6 @@
 import type { Controller, ControllerPlan, FeatureController } from '../../manager/controllers/controller.js';
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
-import { changesUnderWay, isFailedReturn, isUnderWay } from '../../manager/volumes/changes.js';
+import { changesUnderWay, isUnderWay } from '../../manager/volumes/changes.js';
 import { isActive } from '../../model/node/availability.js';
 import type { OperationInit, Task, VolumeChange } from '../../model/types.js';
 import { volumeNamesOf } from '../../model/volume/copies.js';
@@ -53,7 +53,6 @@ function plan(view: View, now: number): ControllerPlan {
 
 /** A move that has failed keeps its tasks on their node for as long as that is drained and has their data. */
 function retire(view: View, change: VolumeChange, isDue: (at_ms: number) => boolean): OperationInit[] {
-  if (isFailedReturn(view, change)) return [];
   if (!change.DefersDrain)
     return isDue(Date.parse(change.PhaseAt) + keep_ms)
       ? [{ Action: 'remove', Kind: 'VolumeChange', ID: change.ID }]

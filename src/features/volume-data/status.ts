@@ -10,6 +10,7 @@ import { copyVolumeName, volumeNamesOf } from '../../model/volume/copies.js';
 import { nameOfVolume } from '../../model/volume/storage.js';
 import { shortTime } from '../../model/wording.js';
 import type { View } from '../../store/view.js';
+import { cancelCommand } from './api/cancel-command.js';
 import { oldCopyID } from './changes/endings.js';
 import { mayRun, replicaName } from './changes/group.js';
 import { mayBeTheLast } from './changes/old-copies.js';
@@ -34,7 +35,7 @@ export const volumeDataStatus: FeatureStatus = {
     return [
       ...[...view.list('Volume')].flatMap((volume) => partialRestoreProblem(view, volume) ?? []),
       ...changes
-        .filter((change, at) => change.Phase === 'failed' && isLast(change, at))
+        .filter((change, at) => (change.Phase === 'failed' || change.Error !== '') && isLast(change, at))
         .flatMap((change) => drainProblem(view, change) ?? moveProblem(view, change, now_ms) ?? []),
       ...changes
         .filter(({ Phase, MaxLossMilliseconds }) => Phase === 'done' && MaxLossMilliseconds > 0)
@@ -80,7 +81,8 @@ function partialRestoreProblem(view: View, volume: Volume): Problem | undefined 
 }
 
 function moveProblem(view: View, change: VolumeChange, now_ms: number): Problem | undefined {
-  if (change.IsCancelled || now_ms - Date.parse(change.PhaseAt) >= failureShown_ms) return undefined;
+  const isRetried = change.Phase !== 'failed';
+  if (change.IsCancelled || (!isRetried && now_ms - Date.parse(change.PhaseAt) >= failureShown_ms)) return undefined;
   const names = volumeNamesOf(change);
   const [from, to] = [nodeNameByID(view, change.FromNodeID), nodeNameByID(view, change.ToNodeID)];
   const [Details, Facts] = [shownText(view, change.Error, change), { volumes: names.join(','), from, to }];
@@ -97,6 +99,10 @@ function moveProblem(view: View, change: VolumeChange, now_ms: number): Problem 
         ? `No action is needed: ${from} is up again, with the current data.`
         : `Fix the cause, and try again${mayRepeat ? ':' : '.'}`,
       Command: mayRepeat ? `shoal volume promote --copy ${change.CopyID} ${names[0]}` : '',
+      ...(isRetried && {
+        Remedy: `Fix the cause. Shoal retries, and its tasks wait. To let them start without the data, run "${cancelCommand(view, change, names[0]!)}".`,
+        Command: '',
+      }),
       Facts,
     });
   }
@@ -129,7 +135,7 @@ function failoverProblem(view: View, change: VolumeChange): Problem {
     Severity: 'warning',
     Message: `${joinedNames(names, 'and')} failed over to the copy on ${to}: at most ${formatSpan(change.LossMilliseconds)} of writes are lost`,
     Details: `${from} was down, so the copy was promoted automatically at ${shortTime(change.PhaseAt)}. It has every write before ${shortTime(change.StateAt)}.`,
-    Remedy: `If you need the later writes, look for them in the outdated copy once ${from} is back. This notice disappears when you discard that copy, or after a day.`,
+    Remedy: `If you need the later writes, look for them in the outdated copy once ${from} is back. This notice disappears when you delete that copy from the trash, or after a day.`,
     Facts: { volumes: names.join(','), from, to, stateAt: change.StateAt, loss_ms: String(change.LossMilliseconds) },
   });
 }
@@ -190,9 +196,9 @@ function outdatedAdvice(view: View, copy: VolumeCopy, now_ms: number): Pick<Prob
   const isRefused = promotionObstacle(view, { copy, from: holder || undefined }, now_ms);
   const advice = `Recover any files that you need from the copy${isRefused ? '' : `, or roll back to it with "${promote}"`}.`;
   if (copy.HeirNodeID !== '' && copy.SourceNodeID === '')
-    return { Remedy: `${advice} Otherwise remove it:`, Command: `shoal volume discard ${copy.ID}` };
+    return { Remedy: `${advice} Otherwise remove it:`, Command: `shoal trash empty ${copy.ID}` };
   return {
-    Remedy: `${advice} The current data is not based on this copy, so discard it only if you are sure.`,
+    Remedy: `${advice} The current data is not based on this copy, so delete it only if you are sure.`,
     Command: '',
   };
 }

@@ -1,5 +1,5 @@
-import type { ChangePhase, Task, VolumeChange } from '../../model/types.js';
-import { isRemovedVolume, volumeNamesOf } from '../../model/volume/copies.js';
+import type { ChangePhase, Task, VolumeChange, VolumeCopy } from '../../model/types.js';
+import { volumeNamesOf } from '../../model/volume/copies.js';
 import type { Replica } from '../../scheduler/volume-locations.js';
 import type { View } from '../../store/view.js';
 
@@ -56,6 +56,12 @@ export function deferredNodeOf(view: View, replica: Replica): string | undefined
   return changeOf(view, replica, ({ DefersDrain }) => DefersDrain)?.FromNodeID;
 }
 
+/** The copy that has the volume's data under the volume's own name. */
+export const copyInPlaceOn = (view: View, nodeID: string, name: string): VolumeCopy | undefined =>
+  [...view.list('VolumeCopy')].find(
+    (one) => one.IsInPlace && one.NodeID === nodeID && volumeNamesOf(one).includes(name),
+  );
+
 /** Names under which a node has, or may have, something else than current data. */
 export interface ClosedVolumes {
   /** Undefined: every node. The volumes are about to be restored, and a task elsewhere would get empty ones. */
@@ -63,13 +69,6 @@ export interface ClosedVolumes {
   names: string[];
   /** The kind of the change. */
   kind: string;
-}
-
-/** Whether a removed volume could not be restored, and is still in the trash. Its tasks wait until it is restored, or deleted. */
-export function isFailedReturn(view: View, { Phase, Kind, FromNodeID, CopyID }: VolumeChange): boolean {
-  if (Phase !== 'failed' || Kind !== 'promotion' || FromNodeID !== '') return false;
-  const copy = view.get('VolumeCopy', CopyID);
-  return copy !== undefined && isRemovedVolume(copy) && !copy.IsDiscarded;
 }
 
 export function closedVolumes(view: View): ClosedVolumes[] {
@@ -82,8 +81,5 @@ export function closedVolumes(view: View): ClosedVolumes[] {
     if (FromNodeID !== ToNodeID) close(FromNodeID === '' ? undefined : ToNodeID);
     if (FromNodeID !== '' && holdsTasks(change)) close(FromNodeID);
   }
-  for (const change of view.list('VolumeChange'))
-    if (isFailedReturn(view, change))
-      closed.push({ nodeID: undefined, names: volumeNamesOf(change), kind: change.Kind });
   return closed;
 }

@@ -1,5 +1,5 @@
 import type { OperationInit } from '../../model/types.js';
-import { volumeNamesOf } from '../../model/volume/copies.js';
+import { keepsItsName, volumeNamesOf } from '../../model/volume/copies.js';
 import { nameOfVolume } from '../../model/volume/storage.js';
 import type { View } from '../../store/view.js';
 import { updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
@@ -17,7 +17,7 @@ export function forgetMoves(view: View): OperationInit[] {
     ...[...view.list('VolumeChange')].map(removalOf('VolumeChange')),
     ...[...view.list('VolumeWork')].map(removalOf('VolumeWork')),
     ...[...view.list('PasswordRotation')].map(removalOf('PasswordRotation')),
-    ...copies.filter(({ IsInPlace }) => IsInPlace).map(removalOf('VolumeCopy')),
+    ...copies.filter(({ IsInPlace, Volumes }) => IsInPlace || Volumes.some(keepsItsName)).map(removalOf('VolumeCopy')),
     ...supersedeOutdatedVolumes(view),
     // The first round of these may have completed since.
     ...standbysIn(view)

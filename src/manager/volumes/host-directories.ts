@@ -6,7 +6,7 @@ import type { HostPath, NodePaths, ServiceSpec, Task } from '../../model/types.j
 import { directoryVolumeName } from '../../model/volume/aliases.js';
 import { isDataPath, isPathWithin, labelledDirectoriesOf } from '../../model/volume/directories.js';
 import { type HostMount, hostMountsOf, isTemplatedPath, isUnpinned } from '../../model/volume/host-mounts.js';
-import { projectPathOf } from '../../model/volume/project-mounts.js';
+import { ownPlaceOf, projectPathOf } from '../../model/volume/project-mounts.js';
 import { type View, wholeView } from '../../store/view.js';
 import { parentOfRemovedService } from './former-parents.js';
 import { hasRun } from './replica-data.js';
@@ -69,6 +69,12 @@ function hasLocalData(view: View, { path, isWritable, upload }: HostMount): bool
 /** Whether the owner lets a task have whatever its node has at the mount's source. */
 export const takesAnyContent = (spec: ServiceSpec, mount: HostMount): boolean =>
   isGlobal(spec.Mode) || volumePlacementOf(spec.Labels) === 'ignore' || isUnpinned(spec, mount);
+
+/** The writable directories that Shoal has created for the stack, and of which each node has its own, as with a global service. */
+export const unrecordedProjectMountsOf = (spec: ServiceSpec): HostMount[] =>
+  hostMountsOf(spec.TaskTemplate).filter(
+    (one) => one.isWritable && takesAnyContent(spec, one) && ownPlaceOf(spec.Labels[stackLabel] ?? '', one.path),
+  );
 
 const pinningMountsOf = memoized((spec: ServiceSpec) =>
   hostMountsOf(spec.TaskTemplate).filter((mount) => !takesAnyContent(spec, mount)),

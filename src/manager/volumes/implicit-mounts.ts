@@ -101,6 +101,21 @@ export function keptVolumesOf(view: View, task: Task, implicit: readonly Mount[]
     });
 }
 
+/** The same for a global service. Until its spec changes, a task takes back what the one before it has left in the trash, so a crash loop leaves no more. */
+export function leftoversFor(view: View, { ServiceID, NodeID }: Pick<Task, 'ServiceID' | 'NodeID'>): Mount[] {
+  const service = view.get('Service', ServiceID);
+  if (!service?.Spec?.Mode?.Global) return [];
+  const mounts = new Map<string, Mount>();
+  for (const { Retired, IsDiscarded, Volumes, Stack, ...copy } of view.list('VolumeCopy')) {
+    if (!Retired?.IsHeld || IsDiscarded || copy.NodeID !== NodeID || Retired.ServiceName !== service.Spec.Name)
+      continue;
+    const [Source, Target] = [Volumes[0]!.Name, Volumes[0]!.Anonymous?.Target];
+    if (Target && Retired.TaskIndex > service.SpecVersion && Stack === stackOf(service))
+      mounts.set(Target, complete('Mount', { Type: 'volume', Source, Target: cleanPath(Target) }));
+  }
+  return [...mounts.values()];
+}
+
 /** Of the replica's anonymous volume at `target`. */
 export function anonymousLocationOf(view: View, task: Task, target: string): VolumeLocation | undefined {
   const source = anonymousVolumeName(task.ServiceName, slotTemplate, target);

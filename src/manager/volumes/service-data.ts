@@ -81,6 +81,11 @@ export function dataMountsOf(view: View, task: Task): DataMount[] {
   return mounts;
 }
 
+/** Whether the task has data that its successor on another node would not have, or an anonymous volume that may not be reported yet. */
+export const hasDataOnNode = (view: View, task: Task): boolean =>
+  task.Spec?.ContainerSpec?.Mounts.some(({ Type, Source }) => Type === 'volume' && Source === '') ||
+  dataMountsOf(view, task).some(({ kind, isWritable, isShared }) => !isShared && (isWritable || kind !== 'directory'));
+
 /** What data a new task of the service would have, with the anonymous volumes that it would take over. */
 export function dataOfService(view: View, spec: ServiceSpec): DataMount[] {
   return dataMountsOf(view, { ...futureTask(spec, 1), KeptVolumes: { Mounts: keptMountsOf(view, spec.Name) } });

@@ -7,7 +7,7 @@ import { isPathWithin } from '../../model/volume/directories.js';
 import { hostMountsOf } from '../../model/volume/host-mounts.js';
 import { isExternalVolume } from '../../model/volume/requests.js';
 import { type View, wholeView } from '../../store/view.js';
-import { changesUnderWay } from './changes.js';
+import { changesUnderWay, copyInPlaceOn } from './changes.js';
 import { hasData, hostDirectoriesOf, hostPathOn, takesAnyContent, usesOneCopy } from './host-directories.js';
 import { tracksData } from './implicit-mounts.js';
 import { currentData, type ReplicaData } from './replica-data.js';
@@ -111,9 +111,7 @@ function isKnownCopy(view: View, source: string, home: Node, node: Node): boolea
   return (
     Boolean(volume?.IsGivenUp || volume?.SupersededBy) ||
     Boolean(view.volumeOn(home.ID, source)?.FormerNodeIDs.includes(node.ID)) ||
-    [...view.list('VolumeCopy')].some(
-      (copy) => copy.IsInPlace && copy.NodeID === node.ID && volumeNamesOf(copy).includes(source),
-    ) ||
+    copyInPlaceOn(view, node.ID, source) !== undefined ||
     changesUnderWay(view).some((change) => volumeNamesOf(change).includes(source))
   );
 }

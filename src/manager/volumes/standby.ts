@@ -1,6 +1,6 @@
 import { compareCodeUnits } from '../../model/text.js';
 import type { OperationInit, VolumeCopy } from '../../model/types.js';
-import { copyVolumeName, volumeNamesOf } from '../../model/volume/copies.js';
+import { copyVolumeName, isOldCopy, volumeNamesOf } from '../../model/volume/copies.js';
 import type { View } from '../../store/view.js';
 import { updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
 
@@ -27,19 +27,14 @@ export function standbysOf(view: View, sourceNodeID: string, volumeName: string)
   return newestFirst(complete.filter((copy) => volumeNamesOf(copy).includes(volumeName)));
 }
 
-const promotablePurposes: readonly string[] = ['moved', 'replaced', 'outdated', 'standby'];
-
 /** A copy stays on record when its volumes are gone: a disk that is missing may come back. */
 export function isCopyReported(view: View, { ID, Volumes }: VolumeCopy, nodeID: string): boolean {
   return (view.all ?? view).volumeOn(nodeID, copyVolumeName(ID, Volumes[0]?.Name)) !== undefined;
 }
 
 /** Whether it is complete, and set aside. */
-export function isPromotable({ Purpose, StateAt, IsInPlace, IsDiscarded }: VolumeCopy): boolean {
-  return (
-    promotablePurposes.includes(Purpose) && !IsInPlace && !IsDiscarded && (Purpose !== 'standby' || StateAt !== '')
-  );
-}
+export const isPromotable = (copy: VolumeCopy): boolean =>
+  !copy.IsInPlace && !copy.IsDiscarded && (isOldCopy(copy) || (isStandby(copy) && copy.StateAt !== ''));
 
 /**
  * The copies to continue from if the node has lost the volume, the newest first. A standby becomes `outdated` when its volume disappears or its node is

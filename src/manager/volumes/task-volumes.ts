@@ -1,6 +1,6 @@
 import { memoized } from '../../model/collections.js';
 import { complete } from '../../model/encoding/codec.js';
-import type { Mount, Node, Task, TaskMount, TaskSpec, Volume } from '../../model/types.js';
+import type { Mount, Node, Task, TaskSpec, Volume } from '../../model/types.js';
 import { hasTemplate } from '../../model/validate/check.js';
 import { isNamedVolume, requestedStorageOf, type Storage, storageOf } from '../../model/volume/storage.js';
 import type { Replica } from '../../scheduler/volume-locations.js';
@@ -37,30 +37,6 @@ export function namedVolumesOf(view: View, task: Task): NamedVolume[] {
     const storage = volume?.Description ? storageOf(volume.Description) : requestedStorageOf(mount);
     return { source: written.Source, mount, volume, storage };
   });
-}
-
-/** Whether the task has, or may have, a volume that its successor on another node would not have. */
-export function hasVolumeOfNode(view: View, task: Task): boolean {
-  if (task.KeptVolumes || namedVolumesOf(view, task).some(({ storage }) => storage !== 'shared')) return true;
-  return task.Spec?.ContainerSpec?.Mounts.some(({ Type, Source }) => Type === 'volume' && Source === '') ?? false;
-}
-
-/** Whether it may write to a folder of its node. */
-export function writesToHost(spec: Task['Spec']): boolean {
-  return spec?.ContainerSpec?.Mounts.some(({ Type, ReadOnly }) => Type === 'bind' && !ReadOnly) ?? false;
-}
-
-/** By id of a task: where it has volumes that the engine has made for it alone, for its mounts without a source and for the VOLUMEs of its image. */
-export function anonymousMountsOf(view: View, tasks: readonly Task[]): ReadonlyMap<string, readonly TaskMount[]> {
-  const nodeOf = new Map(tasks.map(({ ID, NodeID }) => [ID, NodeID]));
-  const mounts = new Map<string, TaskMount[]>();
-  for (const nodeID of new Set(nodeOf.values())) {
-    for (const { Description } of view.volumesOfNode(nodeID)) {
-      const mount = Description?.Anonymous;
-      if (mount && nodeOf.get(mount.TaskID) === nodeID) mounts.getOrInsert(mount.TaskID, []).push(mount);
-    }
-  }
-  return mounts;
 }
 
 /** By id of a node: the mount as a task of the replica would get it there, but for its target. */

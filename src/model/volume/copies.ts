@@ -1,4 +1,4 @@
-import type { VolumeCopy } from '../types.js';
+import type { VolumeCopy, VolumeDescription } from '../types.js';
 
 /** Of the engine's volumes that make up a VolumeCopy: its id. */
 export const copyLabel = 'shoal.copy';
@@ -26,6 +26,10 @@ export const isOldCopy = ({ Purpose }: Pick<VolumeCopy, 'Purpose'>): boolean =>
 
 /** Whether it is a volume as it was when it was removed, and not an earlier copy of one. */
 export const isRemovedVolume = ({ Retired, HeirNodeID }: VolumeCopy): boolean => Boolean(Retired) && HeirNodeID === '';
+
+/** Whether the volume has data that Shoal can neither rename nor copy, as with a plugin. In the trash it stays under its name. */
+export const keepsItsName = ({ Driver, Options }: VolumeDescription): boolean =>
+  Driver === 'local' ? Object.keys(Options).length > 0 && !Options.device : Driver !== '';
 
 /** Of the containers that have `copierLabel`. */
 export const copierNamePrefix = 'shoal-copier-';

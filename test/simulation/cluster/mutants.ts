@@ -365,15 +365,15 @@ export const rebalancingMutants: readonly Mutant[] = [
   },
   {
     name: 'a local volume that stays behind',
-    file: 'manager/volumes/task-volumes.js',
-    find: "storage !== 'shared'",
-    replace: 'false',
+    file: 'manager/volumes/service-data.js',
+    find: '!isShared && (isWritable',
+    replace: "kind !== 'named' && !isShared && (isWritable",
   },
   {
     name: 'a volume of the image that stays behind',
-    file: 'features/rebalancing/choose-moves.js',
-    find: '!anonymous.has(ID)',
-    replace: 'true',
+    file: 'manager/volumes/service-data.js',
+    find: '!isShared && (isWritable',
+    replace: "kind !== 'anonymous' && !isShared && (isWritable",
   },
   {
     name: 'tasks that move back and forth',
@@ -389,9 +389,9 @@ export const rebalancingMutants: readonly Mutant[] = [
   },
   {
     name: 'data that stays behind',
-    file: 'features/rebalancing/choose-moves.js',
-    find: 'writesToHost(template)',
-    replace: 'false',
+    file: 'manager/volumes/service-data.js',
+    find: '!isShared && (isWritable',
+    replace: "kind !== 'directory' && !isShared && (isWritable",
   },
   {
     name: 'a task that fails on the new node again and again',

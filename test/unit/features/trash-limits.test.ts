@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
-import { createTrashController, trashLimits } from '../../../src/features/trash/controller.js';
+import { refuseCreationBesideFullTrash, trashLimits } from '../../../src/features/trash/change-checks.js';
+import { createTrashController } from '../../../src/features/trash/controller.js';
 import { trashGroupsOf } from '../../../src/features/trash/objects/groups.js';
 import { previousLevel } from '../../../src/model/feature-level.js';
 import { seededRandom } from '../../../src/model/random.js';
-import { stackLabel } from '../../../src/model/service/stack-label.js';
+import type { OperationInit } from '../../../src/model/types.js';
 import { Store } from '../../../src/store/store.js';
 import { encodeTransaction } from '../../../src/store/transaction-codec.js';
 
@@ -30,28 +31,28 @@ describe('the removed objects in the state', () => {
     return trashGroupsOf(store).map(({ entry }) => entry.Name);
   }
 
-  it('stay bounded for a client that rotates secrets, which pushes out only its own oldest ones', () => {
-    createAndRemove('Service', 'shop_web', { Labels: { [stackLabel]: 'shop' } }, 'ci');
-    createAndRemove('Secret', 'of-owner');
-    for (let at = 1; at <= trashLimits.objects + 500; at++) createAndRemove('Secret', `key-${at}`, {}, 'ci');
-    const names = namesAfterPlan();
-    assert.deepEqual([names.length, names.slice(0, 3)], [trashLimits.objects + 3, ['shop', 'of-owner', 'key-500']]);
+  const creation = { Action: 'create', Secret: { ID: 'new' } };
+  const check = (token: string, ...operations: OperationInit[]) =>
+    refuseCreationBesideFullTrash(store, operations, 0, token);
+
+  it('all stay when a token exceeds its limit, which stops only its own creations', () => {
+    for (let at = 1; at <= trashLimits.objects; at++) createAndRemove('Secret', `key-${at}`, {}, 'ci');
+    check('ci', creation);
+    createAndRemove('Secret', 'last', {}, 'ci');
+    assert.equal(namesAfterPlan().length, trashLimits.objects + 1);
+    assert.throws(() => check('ci', creation), /the access token ci has moved more than.*shoal trash empty/);
+    for (const other of ['', 'team']) check(other, creation);
+    check('ci', { Action: 'remove', Kind: 'Secret', ID: 'leaked' }, { Action: 'update', Service: { ID: 'web' } });
+    check('ci', creation, { Action: 'remove', Kind: 'TrashedObject', ID: 'new' });
   });
 
-  it('stay bounded in size', () => {
-    createAndRemove('Secret', 'key');
-    for (let at = 1; at <= 80; at++) createAndRemove('Config', `file-${at}`, { Data: Buffer.alloc(500_000) });
-    const names = namesAfterPlan();
-    assert.deepEqual([names.length, names[0], names.at(-1)], [69, 'key', 'file-80']);
-  });
-
-  it("are not pushed out by another token's stack that exceeds the limit by itself", () => {
-    for (const name of ['first', 'second']) createAndRemove('Secret', name);
-    const Labels = { [stackLabel]: 'large' };
-    for (let at = 1; at <= 80; at++)
-      createAndRemove('Config', `large_${at}`, { Labels, Data: Buffer.alloc(500_000) }, 'ci');
-    createAndRemove('Service', 'large_web', { Labels }, 'ci');
-    assert.deepEqual(namesAfterPlan().slice(0, 2), ['first', 'second']);
+  it('count for the token that has deployed a stack, if they are its history', () => {
+    const Operations = [
+      { Action: 'create', Deployment: { ID: 'one', Spec: { Name: 'one' }, Author: { Kind: 'token', Name: 'ci' } } },
+      { Action: 'remove', Kind: 'Deployment', ID: 'one', ToTrash: true },
+    ];
+    store.applyOrThrow({ Operations, Time }, 'the removal was rejected');
+    assert.equal(store.get('TrashedObject', 'one')!.TokenName, 'ci');
   });
 
   it('are not stored while a manager of the previous release would not know them', () => {

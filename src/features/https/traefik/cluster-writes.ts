@@ -135,7 +135,7 @@ function simulate(view: View, spec: SwarmSpec, migration: TraefikMigration | und
   for (const certificate of migration?.certificates ?? [])
     apply(planCertificateImport(after, certificate, now_ms).operations);
   for (const ID of migration?.secrets.obsolete() ?? []) {
-    const removal = { Action: 'remove', Kind: 'Secret', ID };
+    const removal = { Action: 'remove', Kind: 'Secret', ID, ToTrash: true };
     try {
       apply([removal]);
       operations.push(removal);

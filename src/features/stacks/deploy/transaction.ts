@@ -83,7 +83,7 @@ export async function transact(
       operations = asOneTransaction([...asFound, ...decided.operations, ...entry.operations]);
       checkDeploymentSize(stack, encodeTransaction({ Operations: operations }).length + envelope_bytes);
       // Proposing checks this again, but a refusal there would be taken for a lost race.
-      checkChange(view, decided.operations, api.clock.now());
+      checkChange(context.caller, view, decided.operations, api.clock.now());
       result.Number = entry.number;
     }
     const specsOf = (name: string) =>

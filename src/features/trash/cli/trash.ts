@@ -1,12 +1,14 @@
 import { objectPath } from '../../../cli/base/client/client.js';
 import type { CommandSpec } from '../../../cli/base/command-line/command.js';
 import type { CommandContext } from '../../../cli/base/context.js';
-import { forEachReference } from '../../../cli/base/errors.js';
+import { CliError, forEachReference } from '../../../cli/base/errors.js';
 import { formatList, type ListFormat, listFormatFlag, quietFlag } from '../../../cli/base/output/list-format.js';
 import { shortID } from '../../../cli/base/output/short-id.js';
 import { formatBytes } from '../../../cli/base/output/units.js';
 import { printWarnings } from '../../../cli/base/output/warnings.js';
+import { askYesOrNo, isTerminal } from '../../../cli/base/prompt.js';
 import type { ApiType } from '../../../model/encoding/api-type.js';
+import { joinedNames } from '../../../model/text.js';
 import type { TrashEntry, TrashList, TrashResult } from '../../../model/types.js';
 import { shortTime } from '../../../model/wording.js';
 
@@ -48,6 +50,11 @@ export const trashEmpty: CommandSpec = {
   usage: '[NAME...]',
   flags: [],
   async run(context, _values, names) {
+    if (isTerminal(context.input)) {
+      const what = names.length === 0 ? 'everything in the trash' : joinedNames(names, 'and');
+      if (!(await askYesOrNo(context.input, context.err, `Delete ${what} permanently?`)))
+        throw new CliError('Nothing was deleted.');
+    }
     const purge = async (path: string) => printResult(context, 'Deleted', await context.client.delete(path));
     if (names.length === 0) await purge('/shoal/trash');
     else await forEachReference(names, (name) => purge(objectPath('shoal/trash', name)));

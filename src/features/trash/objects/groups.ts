@@ -20,7 +20,10 @@ export const trashedKindOf = (trashed: TrashedObject): TrashedKind => trashedKin
 
 export const originalOf = (trashed: TrashedObject): ObjectTypes[TrashedKind] => trashed[trashedKindOf(trashed)]!;
 
-const trashedNameOf = (trashed: TrashedObject): string => originalOf(trashed).Spec!.Name;
+export function trashedNameOf(trashed: TrashedObject): string {
+  const original = originalOf(trashed);
+  return 'Spec' in original ? original.Spec!.Name : original.ID;
+}
 
 /** The oldest first. */
 export function trashGroupsOf(view: View): TrashGroup[] {
@@ -43,7 +46,7 @@ function groupsOfStack(all: readonly TrashedObject[]): TrashGroup[] {
     ...removals.map(({ last, objects }) => groupOf(last, 'stack', last.Stack, objects)),
     ...all
       .filter((one) => !grouped.has(one))
-      .map((one) => groupOf(one, trashedKindOf(one).toLowerCase(), trashedNameOf(one), [one])),
+      .map((one) => groupOf(one, one.GitSource ? 'git' : trashedKindOf(one).toLowerCase(), trashedNameOf(one), [one])),
   ];
 }
 

@@ -4,17 +4,22 @@ import { newNetwork } from '../../../api/networks/networks.js';
 import type { TrashPlan } from '../../../api/objects/trash-source.js';
 import { applyNetworkOptions } from '../../../api/services/network-options.js';
 import { resolveSpecReferences } from '../../../api/services/spec-references.js';
+import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { createdService } from '../../../manager/services/write-service.js';
+import { replicaOf } from '../../../manager/volumes/changes.js';
+import { volumeNamesByNode } from '../../../manager/volumes/task-volumes.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { ShoalError } from '../../../model/errors.js';
 import { newID } from '../../../model/ids.js';
 import { ingressPortKeys } from '../../../model/service/published-ports.js';
 import type { OperationInit, Service, ServiceSpec, TrashedObject } from '../../../model/types.js';
+import { volumeNamesOf } from '../../../model/volume/copies.js';
+import type { NamedKind } from '../../../store/kinds.js';
 import { referencedNetworkIDs } from '../../../store/networks.js';
 import { withPendingOperations } from '../../../store/pending-view.js';
 import { trashedKinds } from '../../../store/trashed-objects.js';
 import { type View, wholeView } from '../../../store/view.js';
-import { originalOf, removeTrashed, type TrashGroup, trashedKindOf } from './groups.js';
+import { originalOf, removeTrashed, type TrashGroup, trashedKindOf, trashedNameOf } from './groups.js';
 import { requireFreeNames } from './taken-names.js';
 
 // Secrets, configs and the history keep their IDs, by which deployments refer to them. Services and networks get new ones, since nodes may still
@@ -33,10 +38,15 @@ export async function planObjectRestore(
   requireFreeNames(view, entry, objects);
   const operations: OperationInit[] = [];
   for (const trashed of objects) {
-    const { Network, Service } = trashed;
-    if (Service) operations.push(...(await restoreService(api, context, view, operations, Service)));
+    const { Network, Service, Token } = trashed;
+    if (Token) operations.push({ Action: 'create', AccessToken: Token });
+    if (Service)
+      operations.push(
+        ...(await restoreService(api, context, view, operations, Service)),
+        ...handBackLeftovers(view, trashed),
+      );
     else if (!Network)
-      operations.push({ Action: 'create', ID: trashed.ID, [trashedKindOf(trashed)]: originalOf(trashed) });
+      operations.push({ Action: 'create', ID: originalOf(trashed).ID, [trashedKindOf(trashed)]: originalOf(trashed) });
     else if (!view.byName('Network', Network.Spec!.Name)) {
       const ID = newID(api.random);
       const all = withPendingOperations(wholeView(view), operations);
@@ -44,11 +54,38 @@ export async function planObjectRestore(
     }
     operations.push(removeTrashed(trashed));
   }
-  const warnings = needed.map(
-    (one) =>
-      `${trashedKindOf(one).toLowerCase()} ${originalOf(one).Spec!.Name} was restored too: ${entry.Name} uses it`,
-  );
+  const warnings = [
+    ...needed.map(
+      (one) => `${trashedKindOf(one).toLowerCase()} ${trashedNameOf(one)} was restored too: ${entry.Name} uses it`,
+    ),
+    ...new Set(own.flatMap((one) => deletedVolumesOf(wholeView(view), one))),
+  ];
   return { operations, warnings };
+}
+
+/** The anonymous volumes that a global service had at its removal count as left by its newest tasks, so the next ones take them back. */
+function handBackLeftovers(view: View, { Service, Version }: TrashedObject): OperationInit[] {
+  return [...view.list('VolumeCopy')].flatMap((copy) => {
+    const { ServiceName, TaskIndex = 0, IsHeld } = copy.Retired ?? {};
+    if (!IsHeld || !Service!.Spec!.Mode?.Global || ServiceName !== Service!.Spec!.Name) return [];
+    if (TaskIndex > Version!.Index || copy.Version!.Index < Version!.Index) return [];
+    return updateIfUnchanged('VolumeCopy', {
+      ...copy,
+      Retired: { ...copy.Retired, TaskIndex: Number.MAX_SAFE_INTEGER },
+    });
+  });
+}
+
+/** A warning for each volume that was removed after the service, and has left the trash since. */
+function deletedVolumesOf(view: View, { Service, Version }: TrashedObject): string[] {
+  const inTrash = [...view.list('VolumeCopy')].filter(({ IsDiscarded }) => !IsDiscarded).flatMap(volumeNamesOf);
+  return [...view.list('VolumeLocation')].flatMap((one) => {
+    if (one.ServiceName !== Service?.Spec?.Name || one.NodeID !== '' || one.Version!.Index < Version!.Index) return [];
+    const name = volumeNamesByNode(view, one.Volume, replicaOf(one))('');
+    return inTrash.includes(name)
+      ? []
+      : `${one.ServiceName} starts without the data of ${name}, which is not in the trash`;
+  });
 }
 
 const containerOf = (spec: ServiceSpec | null) => spec?.TaskTemplate?.ContainerSpec ?? { Secrets: [], Configs: [] };
@@ -63,7 +100,7 @@ function neededFromTrash(view: View, own: readonly TrashedObject[]): TrashedObje
   });
   return [...new Set(ids)]
     .flatMap((id) => view.get('TrashedObject', id) ?? [])
-    .filter((one) => !own.includes(one) && !view.byName(trashedKindOf(one), originalOf(one).Spec!.Name));
+    .filter((one) => !own.includes(one) && !view.byName(trashedKindOf(one) as NamedKind, trashedNameOf(one)));
 }
 
 /** `earlier`: the operations of the restore so far. */

@@ -4,7 +4,7 @@ import type { Service, TrashEntry, TrashedObject } from '../../../model/types.js
 import { fileIDs } from '../../../store/files-in-use.js';
 import { referencedNetworkIDs } from '../../../store/networks.js';
 import { type View, wholeView } from '../../../store/view.js';
-import { originalOf, trashedKindOf } from './groups.js';
+import { trashedKindOf, trashedNameOf } from './groups.js';
 
 /** Throws if the name of the entry or of one of its objects is in use again, with the commands that exchange the two. */
 export function requireFreeNames(view: View, entry: TrashEntry, objects: readonly TrashedObject[]): void {
@@ -19,7 +19,11 @@ export function requireFreeNames(view: View, entry: TrashEntry, objects: readonl
   const isOfStack = (object: Parameters<typeof stackOf>[0]) => entry.Kind === 'stack' && stackOf(object) === entry.Name;
   if ([...view.list('Service')].some(isOfStack)) refuseStack();
   for (const trashed of objects) {
-    const [kind, name] = [trashedKindOf(trashed), originalOf(trashed).Spec!.Name];
+    const [kind, name] = [trashedKindOf(trashed), trashedNameOf(trashed)];
+    if (kind === 'GitSource') {
+      if (view.get(kind, name)) refuse(`git source of ${name}`, [`shoal git rm ${name}`]);
+      continue;
+    }
     // A stack can use the network that has the name now: networks hold no data.
     if (kind === 'Network' && entry.Kind === 'stack') continue;
     const [word, present] = [kind.toLowerCase(), wholeView(view).byName(kind, name)];

@@ -16,7 +16,7 @@ import { type View, wholeView } from '../../../store/view.js';
 import { groupOfVolume } from '../changes/group.js';
 import { isOnReadyNode, mayBeTheLast } from '../changes/old-copies.js';
 import { volumeDataLabels } from '../labels.js';
-import { wordsOf } from '../move-words.js';
+import { isBeyondCancelling, wordsOf } from '../move-words.js';
 import { standbySettings } from '../standby/settings.js';
 import { cancelCommand } from './cancel-command.js';
 
@@ -35,8 +35,7 @@ export async function discardCopy(api: Api, context: RequestContext): Promise<vo
     const copy = view.get('VolumeCopy', id);
     if (copy === undefined) throw new ShoalError('not-found', `copy ${id} not found`);
     if (!copy.IsDiscarded) {
-      const all = wholeView(view);
-      const refusal = useOfCopy(all, copy) ?? (isForced ? undefined : lossOf(all, copy));
+      const refusal = discardObstacle(wholeView(view), copy, isForced);
       if (refusal !== undefined) throw new ShoalError('failed-precondition', refusal);
       await propose(api, manager, [updateIfUnchanged('VolumeCopy', { ...copy, IsDiscarded: true })]);
     }
@@ -44,32 +43,23 @@ export async function discardCopy(api: Api, context: RequestContext): Promise<vo
   });
 }
 
-/** Why the copy is needed now. */
-export function useOfCopy(view: View, copy: VolumeCopy): string | undefined {
+/** Why the copy is needed now, or may be all that is left of data that nobody has removed. */
+export function discardObstacle(view: View, copy: VolumeCopy, isForced = false): string | undefined {
   const change = changesUnderWay(view).find((one) => one.CopyID === copy.ID);
   if (change !== undefined) {
     const { noun } = wordsOf(change);
-    if (change.Phase === 'installing') return `a ${noun} is putting this copy in place`;
+    if (isBeyondCancelling(change)) return `a ${noun} is putting this copy in place`;
     return `a ${noun} uses this copy: cancel it with "${cancelCommand(view, change, volumeNamesOf(change)[0]!)}"`;
   }
-  return copy.Purpose === 'staged' ? 'a backup reads this copy, and removes it when it ends' : undefined;
-}
-
-/** Whether the copy may be all that is left of data that nobody has removed. */
-export function isOfLostVolume(view: View, copy: VolumeCopy): boolean {
+  if (copy.Purpose === 'staged') return 'a backup reads this copy, and removes it when it ends';
+  const names = volumeNamesOf(copy);
   // Another replica may have a volume of the same name, which is no substitute.
   const isLost =
     copy.Purpose === 'standby'
       ? hasLostSource(view, copy)
-      : mayBeTheLast(view, copy) ||
-        volumeNamesOf(copy).some((name) => view.volumeOn(copy.SourceNodeID, name)?.IsMissing);
-  return isLost && (isPromotable(copy) || copy.IsInPlace);
-}
-
-function lossOf(view: View, copy: VolumeCopy): string | undefined {
-  if (!isOfLostVolume(view, copy)) return undefined;
-  const names = volumeNamesOf(copy);
-  return `this copy may be all that is left of ${joinedNames(names, 'and')}, as no node that is up has the current data. To continue from it: "shoal volume promote --copy ${copy.ID} ${names[0]}"; to remove it anyway, add --force`;
+      : mayBeTheLast(view, copy) || names.some((name) => view.volumeOn(copy.SourceNodeID, name)?.IsMissing);
+  if (isForced || !isLost || !(isPromotable(copy) || copy.IsInPlace)) return undefined;
+  return `this copy may be all that is left of ${joinedNames(names, 'and')}, as no node that is up has the current data. To continue from it: "shoal volume promote --copy ${copy.ID} ${names[0]}"; to remove it anyway: shoal volume discard --force ${copy.ID}`;
 }
 
 function isAskedFor(view: View, copy: VolumeCopy): boolean {

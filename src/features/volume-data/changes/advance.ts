@@ -16,7 +16,7 @@ import { completeChange, failChange, formerCopyID } from './endings.js';
 import { groupOfChange, liveTasksOf, type MovingGroup, mayRun, replicaName, tasksOfGroup } from './group.js';
 import { nodeObstacle, sourceObstacle, targetObstacle } from './obstacles.js';
 import { workOf } from './progress.js';
-import { stepOfReplacement } from './replace-data.js';
+import { mustSucceed, retryLater, stepOfReplacement } from './replace-data.js';
 import {
   awaiting,
   awaitingReport,
@@ -56,7 +56,8 @@ interface Move extends Stage {
 /** The next step of a change that is under way. */
 export function advanceChange(view: View, change: VolumeChange, now: number): OperationInit[] {
   const step = replacesData(change) ? stepOfReplacement({ view, change, now }) : nextStep(view, change, now);
-  return typeof step === 'string' ? failChange(view, change, now, step) : step;
+  if (typeof step !== 'string') return step;
+  return mustSucceed(view, change) ? retryLater({ view, change, now }, step) : failChange(view, change, now, step);
 }
 
 function nextStep(view: View, change: VolumeChange, now: number): Step {

@@ -26,6 +26,7 @@ export function completeChange(view: View, change: VolumeChange, now: number): O
   const sent = progressOf(view, change);
   const operations = endChange(view, change, now, {
     Phase: 'done',
+    Error: '',
     DefersDrain: false,
     SentBytes: sent?.SentBytes ?? 0,
     LastPassMilliseconds: sent?.PassMilliseconds ?? 0,

@@ -1,5 +1,6 @@
 import { checkNodeState, updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
-import { isFailedReturn, isUnderWay } from '../../../manager/volumes/changes.js';
+import { changesUnderWay } from '../../../manager/volumes/changes.js';
+import { leftoversFor } from '../../../manager/volumes/implicit-mounts.js';
 import { rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
 import { isCopyReported, isPromotable } from '../../../manager/volumes/standby.js';
 import { stackLabel } from '../../../model/service/stack-label.js';
@@ -20,14 +21,17 @@ export function tendCopy(view: View, copy: VolumeCopy, isDue: (at_ms: number) =>
   const { ID, NodeID, Stack, Volumes, IsInPlace, IsDiscarded, ExpiresAt } = copy;
   const Action = IsInPlace ? 'set-aside' : 'remove';
   const work = view.get('VolumeWork', workIDOf(copy, Action));
-  const forget: OperationInit[] = [{ Action: 'remove', Kind: 'VolumeCopy', ID }, ...(work ? [removeWork(work)] : [])];
+  const forget: OperationInit[] = [removeCopy(copy), ...(work ? [removeWork(work)] : [])];
   const update = (fields: Partial<VolumeCopy>) => updateIfUnchanged('VolumeCopy', { ...copy, ...fields });
   if (view.get('Node', NodeID) === undefined) return forget;
   const rejoined = view.get('Node', NodeID)?.Status?.State === 'down' ? rejoinedNodes(view).get(NodeID) : undefined;
   // A machine that was reinstalled has not brought it along.
   if (rejoined !== undefined && (!isPromotable(copy) || isCopyReported(view, copy, rejoined.ID)))
     return [update({ NodeID: rejoined.ID }), ...(work ? [removeWork(work)] : [])];
-  if (copy.Retired?.IsHeld) return !IsDiscarded && isDue(Date.parse(ExpiresAt)) ? [update({ IsDiscarded: true })] : [];
+  if (copy.Retired?.IsHeld)
+    return !IsDiscarded && isDue(Date.parse(ExpiresAt)) && !awaitsNextTask(view, copy)
+      ? [update({ IsDiscarded: true })]
+      : [];
   if (!IsInPlace && !IsDiscarded) {
     const hasExpired = ExpiresAt !== '' && isDue(Date.parse(ExpiresAt));
     return hasExpired && !mayBeNeeded(view, copy) ? discardUnneededCopy(view, copy) : [];
@@ -47,6 +51,20 @@ export function tendCopy(view: View, copy: VolumeCopy, isDue: (at_ms: number) =>
   // Its time in the trash begins now: before, nobody could restore it, and a process on its node may have written to it.
   const setAside = { IsInPlace: false, ExpiresAt: ExpiresAt && trashExpiryOf(work.UpdatedAt), Error: '' };
   return [update({ ...setAside, IsDiscarded: IsDiscarded || !HadData }), removeWork(work)];
+}
+
+/** Forgets it, and leaves its volumes as they are. */
+export const removeCopy = ({ ID, Version }: VolumeCopy): OperationInit => ({
+  Action: 'remove',
+  Kind: 'VolumeCopy',
+  ID,
+  ExpectedVersion: Version!.Index,
+});
+
+/** A global service may be stopped, or its node drained, for longer than the trash keeps anything. */
+function awaitsNextTask(view: View, { Retired, NodeID, Volumes }: VolumeCopy): boolean {
+  const ServiceID = view.byName('Service', Retired!.ServiceName)?.ID ?? '';
+  return leftoversFor(view, { ServiceID, NodeID }).some(({ Source }) => Source === Volumes[0]!.Name);
 }
 
 /** A volume is often removed right after its services. Their tasks may still write to it, or create it again. */
@@ -71,9 +89,7 @@ export const isOnReadyNode = (view: View, { NodeID }: Pick<VolumeCopy, 'NodeID'>
 
 /** Of an expired copy. A retired volume is meant to be deleted, so it does not wait for its node. */
 function mayBeNeeded(view: View, copy: VolumeCopy): boolean {
-  const isPromoted = [...view.list('VolumeChange')].some(
-    (change) => change.CopyID === copy.ID && (isUnderWay(change) || isFailedReturn(view, change)),
-  );
+  const isPromoted = changesUnderWay(view).some(({ CopyID }) => CopyID === copy.ID);
   return (!copy.Retired && !isOnReadyNode(view, copy)) || mayBeTheLast(view, copy) || isPromoted;
 }
 

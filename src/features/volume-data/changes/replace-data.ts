@@ -2,10 +2,12 @@ import { isDeepStrictEqual } from 'node:util';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { holdsTasks } from '../../../manager/volumes/changes.js';
 import { nodeOrRemoved } from '../../../manager/volumes/removed-nodes.js';
+import { stacksNamedIn } from '../../../manager/volumes/shown-text.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
-import type { Node, OperationInit, Task, VolumeWork } from '../../../model/types.js';
-import { volumeNamesOf } from '../../../model/volume/copies.js';
+import type { Node, OperationInit, Task, VolumeChange, VolumeWork } from '../../../model/types.js';
+import { isRemovedVolume, volumeNamesOf } from '../../../model/volume/copies.js';
+import type { View } from '../../../store/view.js';
 import { withGlobalUses } from '../backups/global-services.js';
 import { hasRejoinedWithData } from '../lost/lost-source.js';
 import { completeChange, formerCopyID } from './endings.js';
@@ -69,6 +71,21 @@ export function stepOfReplacement(stage: Stage): Step {
   const Uses = holdsTasks(change) ? [...change.Uses, ...added] : group.uses;
   if (!isDeepStrictEqual(Uses, change.Uses)) return updateChange(stage, { Uses });
   return steps[change.Phase]!({ ...stage, from, to, group: { ...group, uses: Uses } });
+}
+
+/** The restore of a removed volume whose name nothing has: if it failed, its tasks would start empty. */
+export function mustSucceed(view: View, { FromNodeID, CopyID, IsCancelled }: VolumeChange): boolean {
+  const copy = view.get('VolumeCopy', CopyID);
+  return FromNodeID === '' && !IsCancelled && copy !== undefined && isRemovedVolume(copy);
+}
+
+export function retryLater(stage: Stage, why: string): OperationInit[] {
+  const { view, change, now } = stage;
+  const Awaits = 'a retry: see shoal status';
+  if (change.Error !== why || change.Awaits !== Awaits)
+    return updateChange(stage, { Awaits, Error: why, ErrorStacks: stacksNamedIn(view, why, change) });
+  const work = workOf(view, change, 'install');
+  return work?.Status?.State === 'failed' && now - Date.parse(work.UpdatedAt) >= repeat_ms ? [removeWork(work)] : [];
 }
 
 const steps: Readonly<Record<string, (replacement: Replacement) => Step>> = {

@@ -1,4 +1,5 @@
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
+import { copyInPlaceOn } from '../../../manager/volumes/changes.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
 import type { ChangePhase, Node, OperationInit, VolumeChange, VolumeWorkInit } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
@@ -9,7 +10,7 @@ import { type ChangeAction, changeActions, workIDOf, workOf } from './progress.j
 // What the phases of all kinds of changes are made of.
 
 /** For a node to report a volume that it has created or removed. */
-const report_ms_max = 60_000;
+export const report_ms_max = 60_000;
 
 export interface Stage {
   view: View;
@@ -62,9 +63,7 @@ export function awaitingReport(stage: Stage, Awaits: string, failure: string): S
 
 /** Undefined if the node has nothing to set aside under the volumes' names. */
 export function awaitingSetAside(stage: Stage, node: Node): Step | undefined {
-  const names = volumeNamesOf(stage.change);
-  const inPlace = [...stage.view.list('VolumeCopy')].filter(({ IsInPlace, NodeID }) => IsInPlace && NodeID === node.ID);
-  const former = inPlace.flatMap(volumeNamesOf).find((name) => names.includes(name));
+  const former = volumeNamesOf(stage.change).find((name) => copyInPlaceOn(stage.view, node.ID, name));
   return former && awaiting(stage, `${nodeDisplayName(node)} to set the previous volume ${former} aside`);
 }
 

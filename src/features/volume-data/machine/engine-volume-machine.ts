@@ -178,7 +178,7 @@ export class EngineVolumeMachine implements VolumeMachine {
     return this.#alone(copyID, () => this.#swaps.setAside(copyID, volumes));
   }
 
-  remove(copyID: string): Promise<void> {
+  remove(copyID: string, inPlace: readonly string[] = []): Promise<void> {
     this.#incoming.end(copyID, 'the copy is being removed');
     return this.#alone(copyID, async () => {
       this.#swaps.unprepare(copyID);
@@ -186,6 +186,8 @@ export class EngineVolumeMachine implements VolumeMachine {
       if (names.length > 0) await this.#containers.removeAll(names);
       // The state goes first, so that what an interruption leaves does not pass for a complete copy.
       for (const name of names) await this.#volumes.remove(name);
+      await this.#volumes.removeStoppedTasks(inPlace);
+      await this.#volumes.removeUnused(inPlace);
     });
   }
 

@@ -1,4 +1,5 @@
-import { namedMountsOf } from '../../../manager/volumes/task-volumes.js';
+import { isTemplatedMount, namedMountsOf, namedVolumesOf } from '../../../manager/volumes/task-volumes.js';
+import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Service, Task, VolumeLocation } from '../../../model/types.js';
 import { slotTemplate } from '../../../model/volume/aliases.js';
 import type { View } from '../../../store/view.js';
@@ -8,7 +9,7 @@ import { replicaName } from '../changes/group.js';
 export class MountIndex {
   readonly #slots = new Map<string, Map<number, Task[]>>();
   #locations: Map<string, VolumeLocation[]> | undefined;
-  #names: Set<string> | undefined;
+  #users: Map<string, string> | undefined;
 
   constructor(readonly view: View) {}
 
@@ -26,10 +27,21 @@ export class MountIndex {
     return this.#locations.get(replicaName(location))!.filter(({ NodeID }) => NodeID === location.NodeID);
   }
 
-  isMountedByName(name: string): boolean {
-    this.#names ??= new Set(
-      [...this.view.list('Service')].flatMap(({ Spec }) => namedMountsOf(Spec?.TaskTemplate).map((one) => one.Source)),
+  /** The name of a service whose spec mounts the volume, or whose template gives it to a task. */
+  serviceMounting(name: string): string | undefined {
+    const { view } = this;
+    this.#users ??= new Map(
+      [...view.list('Service')].flatMap(({ ID, Spec }) => {
+        const mounts = namedMountsOf(Spec?.TaskTemplate);
+        const tasks = mounts.some(isTemplatedMount) ? [...view.tasksOfService(ID)].filter(isDesiredUp) : [];
+        const expanded = tasks.flatMap((task) => namedVolumesOf(view, task).map(({ mount }) => mount));
+        return [...mounts, ...expanded].map(({ Source }) => [Source, Spec!.Name] as const);
+      }),
     );
-    return this.#names.has(name) || this.#names.has(name.replace(/\.\d+\./, `.${slotTemplate}.`));
+    return this.#users.get(name) ?? this.#users.get(name.replace(/\.\d+\./, `.${slotTemplate}.`));
+  }
+
+  isMountedByName(name: string): boolean {
+    return this.serviceMounting(name) !== undefined;
   }
 }

@@ -1,7 +1,7 @@
 import { isTakingOver } from '../../../manager/reconcile/placement/compose-takeover.js';
 import { isPaused, isUpdating } from '../../../manager/reconcile/policy.js';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
-import { changesUnderWay, replicaOf } from '../../../manager/volumes/changes.js';
+import { changesUnderWay, copyInPlaceOn, replicaOf } from '../../../manager/volumes/changes.js';
 import { hasOtherMountAt, tracksData } from '../../../manager/volumes/implicit-mounts.js';
 import { backupsOfVolume, mustNotStartEmpty } from '../../../manager/volumes/lost-data.js';
 import { hasRun, writeLocation } from '../../../manager/volumes/replica-data.js';
@@ -21,12 +21,14 @@ import type {
   VolumeLocation,
 } from '../../../model/types.js';
 import { parseAnonymousName } from '../../../model/volume/aliases.js';
-import { volumeNamesOf } from '../../../model/volume/copies.js';
+import { keepsItsName, volumeNamesOf } from '../../../model/volume/copies.js';
 import { historyOf } from '../../../model/volume/generations.js';
 import { isReplaceable, isUnpinnedTarget, mountedKeptVolumes, suitsImage } from '../../../model/volume/kept-volumes.js';
 import { nameOfVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
 import { mayRun } from '../changes/group.js';
+import { removeCopy } from '../changes/old-copies.js';
+import { removeWork, workIDOf } from '../changes/progress.js';
 import { mayLeaveBehind, stopBeforeLeaving } from './empty-volumes.js';
 import { MountIndex } from './mount-index.js';
 import { engineNameOf, implicitLocations, type MountPlan, volumeAt } from './track-mounts.js';
@@ -34,24 +36,21 @@ import { latestTasksOf, writableMountsOf } from './writable-mounts.js';
 
 // Shoal deletes the data of an anonymous volume only as a copy in the trash that has expired.
 
-/** For each service and node, of volumes that are new in each task: a crash loop must not fill the disk. */
-const leftovers_max = 3;
-
 /** The next changes that turn the kept volumes which no task gets any more into old copies. */
 export function retireVolumes(planning: MountPlan): OperationInit[] {
   const { view } = planning;
   const index = new MountIndex(view);
   const changing = new Set(changesUnderWay(view).flatMap(volumeNamesOf));
-  const held = [...view.list('VolumeCopy')].filter(({ Retired }) => Retired?.IsHeld);
+  const held = [...view.list('VolumeCopy')].filter(
+    ({ Retired, Volumes }) => Retired?.IsHeld || (Retired && Volumes.some(keepsItsName)),
+  );
   const ended = held.flatMap((copy) => endHold(index, copy, changing));
   if (ended.length > 0) return ended;
-  const copies = [...view.list('VolumeCopy')].filter(({ Retired, IsInPlace }) => Retired && IsInPlace);
-  const retired = new Set(copies.map((copy) => volumeOfCopy(view, copy)));
   return implicitLocations(view).flatMap((location) => {
     const { ServiceName, IsKept, Contents, NodeID } = location;
     const [volume, service] = [IsKept && volumeAt(view, location), view.byName('Service', ServiceName)];
     if (!volume || volume.IsMissing || !view.get('Node', NodeID) || changing.has(nameOfVolume(volume))) return [];
-    if (retired.has(volume)) return [];
+    if (copyInPlaceOn(view, NodeID, nameOfVolume(volume))?.Retired) return [];
     if (isTakingOver(view.get('ComposeTakeover', volume.Owner?.Stack ?? ''))) return []; // it may go back to Compose
     const isOver = service
       ? Contents && (isReplaced(index, service, location, volume) || mayLeaveBehind(index, service, location))
@@ -99,12 +98,18 @@ function isReplaced(index: MountIndex, service: Service, location: VolumeLocatio
 /** A volume that is used again stops being a copy. One that is discarded is handed to its node for removal. */
 function endHold(index: MountIndex, copy: VolumeCopy, changing: ReadonlySet<string>): OperationInit[] {
   const { view } = index;
-  const [Retired, volume, [name = '']] = [copy.Retired!, volumeOfCopy(view, copy), volumeNamesOf(copy)];
+  const [Retired, [name = '']] = [copy.Retired!, volumeNamesOf(copy)];
+  const volume = view.volumeOn(copy.NodeID, name);
   const isBack = !Retired.TaskIndex && !copy.IsDiscarded && view.byName('Service', Retired.ServiceName);
-  if (isBack || changing.has(name) || index.isMountedByName(volume ? engineNameOf(volume) : name))
-    return [{ Action: 'remove', Kind: 'VolumeCopy', ID: copy.ID, ExpectedVersion: copy.Version?.Index }];
-  if (!copy.IsDiscarded) return [];
-  const released = updateIfUnchanged('VolumeCopy', { ...copy, Retired: { ...Retired, IsHeld: false } });
+  const isTaken = Retired.TaskIndex > 0 && usersOfLeftover(view, copy.NodeID, name).some(hasRun);
+  if (isBack || isTaken || changing.has(name) || index.isMountedByName(volume ? engineNameOf(volume) : name)) {
+    const removal = view.get('VolumeWork', workIDOf(copy, 'remove'));
+    return [removeCopy(copy), ...(removal ? [removeWork(removal)] : [])];
+  }
+  if (!copy.IsDiscarded || !Retired.IsHeld) return [];
+  // One that keeps its name is removed without being set aside.
+  const IsInPlace = !copy.Volumes.some(keepsItsName);
+  const released = updateIfUnchanged('VolumeCopy', { ...copy, IsInPlace, Retired: { ...Retired, IsHeld: false } });
   const location = volume && implicitLocations(view).find((one) => volumeAt(view, one) === volume);
   if (!volume || !location) return [released];
   // If its service is deployed again, it waits for a restore.
@@ -113,44 +118,39 @@ function endHold(index: MountIndex, copy: VolumeCopy, changing: ReadonlySet<stri
   return [released, releaseLocation(view, location), giveUp(volume)];
 }
 
+/** The tasks that run with an anonymous volume that is not kept, or are about to. */
+function usersOfLeftover(view: View, nodeID: string, name: string): Task[] {
+  const reportedID = view.volumeOn(nodeID, name)?.Description?.Anonymous?.TaskID;
+  return [...view.tasksOfNode(nodeID)]
+    .filter(({ ID, KeptVolumes }) => ID === reportedID || KeptVolumes?.Mounts.some(({ Source }) => Source === name))
+    .filter((task) => isDesiredUp(task) && mayRun(task) && view.get('Service', task.ServiceID));
+}
+
 /** Holds the data that an ended task has left in a volume that was not kept: that of a global service, or one that was written too late to notice. */
 export function retireLeftovers(planning: MountPlan): OperationInit[] {
   const { view } = planning;
   const index = new MountIndex(view);
   const volumes = [...view.list('Volume')];
   const aliased = new Set(volumes.map(({ Description }) => Description?.Alias?.Volume));
+  const held = new Set(
+    [...view.list('VolumeCopy')].flatMap(({ Volumes }) => Volumes.map(({ Name, Alias }) => Alias?.Volume || Name)),
+  );
   // After a takeover that was undone, its volumes belong to Compose again.
   for (const { Err, Containers } of view.list('ComposeTakeover'))
     if (Err !== '') for (const mount of Containers.flatMap(({ Data }) => Data)) aliased.add(mount.split(':')[0]);
   for (const volume of volumes) {
     const [name, mount] = [nameOfVolume(volume), volume.Description?.Anonymous];
     const task = mount && !aliased.has(name) && view.get('Task', mount.TaskID);
-    if (!task || isDesiredUp(task) || task.JobIteration !== null) continue;
+    if (!task || task.JobIteration !== null) continue;
     if (!['data', 'mixed'].includes(contentsOfVolume(view, task, name) ?? '') || index.isMountedByName(name)) continue;
+    if (held.has(name) || usersOfLeftover(view, volume.NodeID, name).length > 0) continue;
     const { ServiceName, CreatedIndex: TaskIndex } = task;
     const service = view.get('Service', task.ServiceID);
     if (volumePlacementOf(service?.Spec?.Labels ?? task.ServiceLabels) === 'ignore') continue;
     if (service && tracksData(service) && latestTasksOf(view, service).get(task.Slot) === task) continue; // it may yet be kept
     if (!writableMountsOf(view, task).some(({ kind, source }) => kind === 'anonymous' && source === name)) continue;
-    const copies = [...view.list('VolumeCopy')].filter(
-      ({ Retired, NodeID }) => Retired?.ServiceName === ServiceName && NodeID === volume.NodeID,
-    );
-    const isKnown = ({ Retired, Volumes: [one] }: VolumeCopy) =>
-      Retired!.TaskIndex > TaskIndex || (one?.Alias?.Volume || one?.Name) === name;
-    if (copies.some(isKnown)) continue;
-    // The oldest stays: it has the data from before the crashes.
-    const surplus = copies
-      .filter(({ IsDiscarded, Volumes }) => !IsDiscarded && Volumes[0]?.Anonymous?.Target === mount.Target)
-      .slice(1, 2 - leftovers_max);
-    return [
-      newCopy(planning, volume, {
-        ServiceName,
-        TaskIndex,
-        IsHeld: true,
-        IsUnexpected: wouldKeep(service, mount.Target),
-      }),
-      ...surplus.map((copy) => updateIfUnchanged('VolumeCopy', { ...copy, IsDiscarded: true })),
-    ];
+    const IsUnexpected = wouldKeep(service, mount.Target);
+    return [newCopy(planning, volume, { ServiceName, TaskIndex, IsHeld: true, IsUnexpected })];
   }
   return [];
 }
@@ -167,8 +167,6 @@ export function retiredCopyOf({ now, newID }: MountPlan, volume: Volume, Retired
   const Histories = { [nameOfVolume(volume)]: historyOf(volume) };
   return { ...copy, Histories, ExpiresAt: trashExpiryOf(StateAt), Purpose: 'replaced', IsInPlace: true };
 }
-
-const volumeOfCopy = (view: View, copy: VolumeCopy) => view.volumeOn(copy.NodeID, volumeNamesOf(copy)[0]!);
 
 export const giveUp = (volume: Volume): OperationInit => updateIfUnchanged('Volume', { ...volume, IsGivenUp: true });
 

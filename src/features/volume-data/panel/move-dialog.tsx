@@ -65,7 +65,7 @@ function MovePlan({ plan }: { plan: ShownMove }) {
   const size = TotalBytes < 0 ? '' : ` (${bytesText(TotalBytes)})`;
   return (
     <>
-      <p>{`${joinedNames(Volumes, 'and')}${size} will be copied from ${FromNode} to ${ToNode}. The old copy stays for a day.`}</p>
+      <p>{`${joinedNames(Volumes, 'and')}${size} will be copied from ${FromNode} to ${ToNode}. The old copy goes to the trash.`}</p>
       {Services.length > 0 && (
         <p>{`The tasks of ${joinedNames(Services, 'and')} keep running during the copy, then stop for a last pass, and start on ${ToNode}.`}</p>
       )}

@@ -58,7 +58,7 @@ export function ReplacementPlan({ plan }: { plan: ShownMove }) {
         <b>Later writes will be missing.</b>
       </p>
       {Services.length > 0 && <p>{`The tasks of ${joinedNames(Services, 'and')} restart on ${ToNode}.`}</p>}
-      {FromNode && !plan.IsFromNodeRemoved && <p>{`The previous data is kept on ${FromNode} until you discard it.`}</p>}
+      {FromNode && !plan.IsFromNodeRemoved && <p>{`The previous data goes to the trash on ${FromNode}.`}</p>}
       {Warnings.map((warning) => (
         <p key={warning} class="change-warning">
           {warning}

@@ -18,14 +18,14 @@ import { composeLabels } from '../../../model/service/compose-labels.js';
 import { stackOf } from '../../../model/service/stack-label.js';
 import type { Service, TrashResult, Volume, VolumeCopy } from '../../../model/types.js';
 import { isImplicitName } from '../../../model/volume/aliases.js';
-import { copyLabel } from '../../../model/volume/copies.js';
+import { copyLabel, keepsItsName } from '../../../model/volume/copies.js';
 import { isPlainVolume, nameOfVolume } from '../../../model/volume/storage.js';
 import { type View, wholeView } from '../../../store/view.js';
 import { resolveSource } from '../api/resolve-nodes.js';
 import { isOnReadyNode } from '../changes/old-copies.js';
 import { volumeDataLabels } from '../labels.js';
 import { engineNameOf } from '../mounts/track-mounts.js';
-import { planRemoval, removalObstacle } from './plan-removal.js';
+import { planRemoval, removalObstacle, unrecordedDirectoriesOf } from './plan-removal.js';
 import { entryOfCopy, shownNameOf } from './source.js';
 
 /** Enough for tasks to stop and for a rename. A large directory takes longer, because it is copied. */
@@ -48,8 +48,10 @@ export async function removeNamedVolume(api: Api, context: RequestContext): Prom
 /** Moves all volumes that a stack has created to the trash, except those that something else uses. */
 export async function removeVolumesOfStack(api: Api, context: RequestContext): Promise<void> {
   const stack = context.params.name!;
-  const choose = (view: View) =>
-    [...view.list('Volume')].filter(({ Owner, Description }) => Owner?.Stack === stack && !Description?.Anonymous);
+  const choose = (view: View) => [
+    ...[...view.list('Volume')].filter(({ Owner, Description }) => Owner?.Stack === stack && !Description?.Anonymous),
+    ...unrecordedDirectoriesOf(view, stack),
+  ];
   sendJSON(context, 200, toJSON('TrashResult', await removeChosen(api, context, choose, stack)));
 }
 
@@ -62,13 +64,21 @@ export async function removeEngineVolume(api: Api, context: RequestContext): Pro
   const choose = (view: View) =>
     volumesCalled(view, name)
       .filter(({ NodeID }) => response.statusCode === 404 || NodeID === api.backend.local().nodeID)
-      .filter(({ Description }) => Description!.Driver === 'local' && !Description!.Anonymous)
+      .filter(
+        ({ Description, Owner }) => !Description!.Anonymous && (!keepsItsName(Description!) || Owner?.ServiceName),
+      )
       .filter(
         ({ Description }) => !Description!.Labels[copyLabel] && !Description!.Labels[volumeDataLabels.cache.name],
       );
-  if (choose(await manager.read()).length === 0) return proxyRequest(api, context, api.engines.local);
-  const { Entries, Warnings } = await removeChosen(api, context, choose);
+  const chosen = choose(await manager.read());
+  if (chosen.length === 0) return proxyRequest(api, context, api.engines.local);
   // The client would take success to mean that the name is free.
+  if (chosen.some(({ Description }) => keepsItsName(Description!)))
+    throw new ShoalError(
+      'name-conflict',
+      `the volume ${name} would keep its name in the trash. To move it there all the same: "shoal volume rm ${name}"`,
+    );
+  const { Entries, Warnings } = await removeChosen(api, context, choose);
   if (Entries.some(({ ID }) => holdsItsName(manager.view, ID)))
     throw new ShoalError('unavailable', Warnings.join('; '));
   sendEmpty(context, 204);
@@ -108,7 +118,7 @@ async function removeChosen(
     const view = await manager.read();
     const all = wholeView(view);
     const [removed, Warnings] = [[] as Volume[], [] as string[]];
-    for (const volume of choose(view).map(({ ID }) => all.get('Volume', ID)!)) {
+    for (const volume of choose(view).map((one) => all.get('Volume', one.ID) ?? one)) {
       const owner = stack ?? (context.caller.stack === '' ? undefined : volume.Owner?.Stack);
       const obstacle =
         removalObstacle(all, volume) ??
@@ -151,7 +161,7 @@ function ownerObstacle(view: View, volume: Volume, stack: string): string | unde
 /** Whether a node that is up has yet to set the copy aside. */
 function holdsItsName(view: View, copyID: string): boolean {
   const copy = view.get('VolumeCopy', copyID);
-  return copy?.IsInPlace === true && isOnReadyNode(view, copy);
+  return copy?.IsInPlace === true && !copy.Retired?.IsHeld && isOnReadyNode(view, copy);
 }
 
 async function awaitSetAside(api: Api, copyIDs: readonly string[]): Promise<void> {
@@ -170,6 +180,8 @@ async function awaitSetAside(api: Api, copyIDs: readonly string[]): Promise<void
 function warningOf(view: View, volume: Volume, copy: VolumeCopy | undefined): string | undefined {
   const [name, node] = [shownNameOf(volume.Description!), nodeNameByID(view, volume.NodeID)];
   if (volume.IsMissing) return `${name} was missing on ${node}, and no task waits for it any more`;
+  if (keepsItsName(volume.Description!))
+    return `${name} on ${node} keeps its name in the trash, and a service that mounts it gets its data back. To start empty: shoal trash empty ${copy?.ID}`;
   if (!isPlainVolume(volume.Description!))
     return `${name} on ${node} only mounted other storage, whose files stay where they are`;
   if (copy === undefined || copy.IsDiscarded) return `${name} on ${node} had no files, so the trash does not keep it`;

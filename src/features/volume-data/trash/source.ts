@@ -1,18 +1,23 @@
 import type { TrashPlan, TrashSource } from '../../../api/objects/trash-source.js';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
+import { unrecordedProjectMountsOf } from '../../../manager/volumes/host-directories.js';
+import { isCopyReported } from '../../../manager/volumes/standby.js';
+import { hasUnreportedVolumes } from '../../../manager/volumes/task-volumes.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { ShoalError } from '../../../model/errors.js';
 import { nodeNameByID } from '../../../model/node/node-names.js';
-import type { TrashEntry, VolumeCopy, VolumeDescription } from '../../../model/types.js';
-import { isOldCopy, isRemovedVolume, volumeNamesOf } from '../../../model/volume/copies.js';
+import { isDesiredUp } from '../../../model/task/task-states.js';
+import type { Service, TrashEntry, VolumeCopy, VolumeDescription } from '../../../model/types.js';
+import { isOldCopy, isRemovedVolume, keepsItsName, volumeNamesOf } from '../../../model/volume/copies.js';
+import { isPathWithin } from '../../../model/volume/directories.js';
 import { type View, wholeView } from '../../../store/view.js';
-import { isOfLostVolume, useOfCopy, warningsOfDiscard } from '../api/copies.js';
+import { discardObstacle, warningsOfDiscard } from '../api/copies.js';
 import { describeMove } from '../api/describe-move.js';
 import { planReplacementWithinStacks } from '../api/move-rights.js';
 import { requireNoOldWriter } from '../api/promotions.js';
-import { mayBeTheLast } from '../changes/old-copies.js';
+import { isOnReadyNode, mayBeTheLast, removeCopy } from '../changes/old-copies.js';
 import { planPromotion } from '../changes/plan-replacement.js';
-import { creationOfChange } from '../changes/steps.js';
+import { creationOfChange, report_ms_max } from '../changes/steps.js';
 
 export const shownNameOf = ({ Name, Alias }: VolumeDescription): string => Alias?.Directory || Name;
 
@@ -52,9 +57,17 @@ export const volumeTrash: TrashSource = {
   },
 
   planRestore(api, context, view, entries) {
-    const changes = entries.map(({ ID }) => {
-      const copy = wholeView(view).get('VolumeCopy', ID)!;
-      if (copy.Retired?.IsHeld) throw heldError(view, copy);
+    const copies = entries.map(({ ID }) => wholeView(view).get('VolumeCopy', ID)!);
+    // Such a volume has no companions. Nodes may share its data, so that the expiry on any of them would delete it.
+    if (copies[0]!.Volumes.some(keepsItsName)) {
+      const alike = oldCopiesIn(wholeView(view)).filter(({ Volumes }) =>
+        Volumes.some((one) => keepsItsName(one) && one.Name === entries[0]!.Name),
+      );
+      return { operations: alike.map(removeCopy), warnings: [] };
+    }
+    const changes = copies.map((copy) => {
+      const obstacle = restoreObstacle(view, copy, api.clock.now());
+      if (obstacle) throw new ShoalError('failed-precondition', obstacle);
       return planReplacementWithinStacks(context.caller, view, copy, (all) =>
         planPromotion(all, { copy }, api.clock.now(), api.random),
       );
@@ -77,8 +90,7 @@ export const volumeTrash: TrashSource = {
     const plan: TrashPlan & { kept: TrashEntry[] } = { operations: [], warnings: [], kept: [] };
     for (const entry of entries) {
       const copy = all.get('VolumeCopy', entry.ID)!;
-      const loss = `it may be all that is left of data in use. To delete it anyway: shoal volume discard --force ${copy.ID}`;
-      const obstacle = useOfCopy(all, copy) ?? (isOfLostVolume(all, copy) ? loss : undefined);
+      const obstacle = discardObstacle(all, copy);
       if (obstacle) plan.kept.push(entry);
       else plan.operations.push(updateIfUnchanged('VolumeCopy', { ...copy, IsDiscarded: true }));
       plan.warnings.push(
@@ -89,13 +101,31 @@ export const volumeTrash: TrashSource = {
   },
 };
 
-function heldError(view: View, { NodeID, Retired, Volumes }: VolumeCopy): ShoalError {
-  const { Name } = Volumes[0]!;
-  const user = Retired!.TaskIndex
-    ? 'mount it by that name in a service'
-    : `restore or deploy the service ${Retired!.ServiceName}`;
-  return new ShoalError(
-    'failed-precondition',
-    `the anonymous volume ${Name} is still in place on ${nodeNameByID(view, NodeID)}. To take it out of the trash, ${user}`,
-  );
+function restoreObstacle(view: View, copy: VolumeCopy, now: number): string | undefined {
+  const { ID, NodeID, Retired, Volumes, IsInPlace, UpdatedAt } = copy;
+  const [all, name, node] = [wholeView(view), shownNameOf(Volumes[0]!), nodeNameByID(view, NodeID)];
+  if (Retired?.IsHeld) {
+    const user = Retired.TaskIndex
+      ? 'mount it by that name in a service'
+      : `restore or deploy the service ${Retired.ServiceName}`;
+    return `the anonymous volume ${name} is still in place on ${node}. To take it out of the trash, ${user}`;
+  }
+  const isKnown =
+    !IsInPlace &&
+    isOnReadyNode(all, copy) &&
+    now - Date.parse(UpdatedAt) > report_ms_max &&
+    !hasUnreportedVolumes(all.get('Node', NodeID));
+  if (isKnown && !isCopyReported(all, copy, NodeID))
+    return `${node} no longer has the data of ${name}. If a disk is missing there, bring it back. To give the data up: "shoal trash empty ${ID}"`;
+  // A promotion stops only the tasks whose data is on record.
+  const Directory = Volumes[0]!.Alias?.Directory;
+  const writes = ({ Spec }: Service) =>
+    unrecordedProjectMountsOf(Spec!).some(({ path }) => isPathWithin(path, Directory!));
+  const writer =
+    Directory &&
+    [...view.tasksOfNode(NodeID)]
+      .filter(isDesiredUp)
+      .flatMap(({ ServiceID }) => view.get('Service', ServiceID) ?? [])
+      .find(writes);
+  return writer ? `${writer.Spec!.Name} uses ${name} on ${node}: stop that service first` : undefined;
 }

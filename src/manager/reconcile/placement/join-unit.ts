@@ -5,7 +5,7 @@ import { containerName } from '../../../model/task/task-names.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Task } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
-import { anonymousMountsOf, hasVolumeOfNode, writesToHost } from '../../volumes/task-volumes.js';
+import { hasDataOnNode } from '../../volumes/service-data.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import type { Slot } from '../slots/slot.js';
 import { isTaskEnded, isTaskRunning } from '../slots/task-state.js';
@@ -57,7 +57,5 @@ function isOnlyAttempt(view: View, task: Task): boolean {
 function isFreeToLeave(reconciler: ServiceReconciler, task: Task): boolean {
   const { context, jobIteration, restartPolicy, specMatch } = reconciler;
   if (jobIteration !== undefined || restartPolicy.condition === 'none' || !specMatch.isUpToDate(task)) return false;
-  const group = [task, ...sharersOf(context.view, task)];
-  const hasData = (one: Task) => hasVolumeOfNode(context.view, one) || writesToHost(one.Spec);
-  return !group.some(hasData) && anonymousMountsOf(context.view, group).size === 0;
+  return ![task, ...sharersOf(context.view, task)].some((one) => hasDataOnNode(context.view, one));
 }

@@ -1,7 +1,9 @@
+import { complete } from '../../../model/encoding/codec.js';
 import { isActive } from '../../../model/node/availability.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
 import { explained, reason } from '../../../model/reasons/reasons.js';
-import type { Mount, Task, TaskSpec, VolumeChange } from '../../../model/types.js';
+import type { Mount, ServiceSpec, Task, TaskSpec, VolumeChange } from '../../../model/types.js';
+import { directoryVolumeName } from '../../../model/volume/aliases.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { NodeExclusion, PlacementRequest } from '../../../scheduler/placement.js';
 import type { Replica } from '../../../scheduler/volume-locations.js';
@@ -15,6 +17,7 @@ import {
   replacesData,
   replicaOf,
 } from '../../volumes/changes.js';
+import { unrecordedProjectMountsOf } from '../../volumes/host-directories.js';
 import { namedMountsOf, volumeNamesByNode } from '../../volumes/task-volumes.js';
 import type { ReconcileContext } from '../context.js';
 import { shouldRestart } from '../restarts/restart-attempts.js';
@@ -101,7 +104,8 @@ export function groupsWithChanges(
   const { view } = reconciler.context;
   if (view.count('VolumeChange') + view.count('VolumeCopy') === 0) return volumes.groupsOf(reconciler, spec, requests);
   const closed = closedVolumes(view);
-  const mounts = [...namedMountsOf(spec), ...(volumes.implicitMounts.get(reconciler.service.Spec?.Name ?? '') ?? [])];
+  const implicit = volumes.implicitMounts.get(reconciler.service.Spec?.Name ?? '') ?? [];
+  const mounts = [...namedMountsOf(spec), ...implicit, ...unrecordedMountsOf(reconciler.service.Spec!)];
   const judged = requests.map((request) => {
     const replica = replicaIn(reconciler, request.slot ?? 0);
     const task = reconciler.slots.get(String(replica.slot))?.live.find(({ ID }) => ID === request.id);
@@ -132,6 +136,13 @@ export function groupsWithChanges(
 /** The engine fills an empty volume from the image when it creates a container, which must not happen during the swap. A move waits for that first. */
 function untilInstalled(view: View, change: VolumeChange): NodeExclusion[] {
   return replacesData(change) ? exclusionOf(view, change.ToNodeID, volumeNamesOf(change)[0]!, change.Kind) : [];
+}
+
+/** No record locates these project directories, but they too go to the trash and come back, each by itself or with a parent. */
+function unrecordedMountsOf(spec: ServiceSpec): Mount[] {
+  return unrecordedProjectMountsOf(spec)
+    .flatMap(({ path }) => path.split('/').map((_, at, parts) => parts.slice(0, at + 1).join('/')))
+    .map((path) => complete('Mount', { Source: directoryVolumeName(path) }));
 }
 
 function closedNodesFor(view: View, closed: ClosedVolumes[], mounts: Mount[], replica: Replica): NodeExclusion[] {

@@ -16,7 +16,7 @@ import { type Companion, VolumeLocations, type VolumeRequirements } from '../../
 import { mountsOfCompanions } from '../../volumes/companions.js';
 import { mustHaveData } from '../../volumes/emptied-volumes.js';
 import { hostDirectoriesOf, keepsReplicasApart, replicasShare, usesDirectory } from '../../volumes/host-directories.js';
-import { implicitMounts, keptVolumesOf, tracksData } from '../../volumes/implicit-mounts.js';
+import { implicitMounts, keptVolumesOf, leftoversFor, tracksData } from '../../volumes/implicit-mounts.js';
 import { nodeOfData, rejoinedNodes } from '../../volumes/rejoined-nodes.js';
 import { removedNodes } from '../../volumes/removed-nodes.js';
 import {
@@ -70,7 +70,8 @@ export class VolumePlacement {
   keptVolumes(task: Task, NodeID: string): Mount[] {
     if ((task.OneOff && task.KeptVolumes) || runsWithoutData(task)) return task.KeptVolumes?.Mounts ?? [];
     const implicit = this.implicitMounts.get(task.ServiceName);
-    return implicit ? keptVolumesOf(this.context.view, { ...task, NodeID }, implicit) : [];
+    const [{ view }, placed] = [this.context, { ...task, NodeID }];
+    return implicit ? keptVolumesOf(view, placed, implicit) : leftoversFor(view, placed);
   }
 
   /** The requests, grouped by the nodes that their volumes rule out: with templates each slot has volumes of its own. */

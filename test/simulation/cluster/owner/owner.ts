@@ -156,7 +156,7 @@ export abstract class Owner extends MachinesScenario {
       data.discard(({ state, copyID }) => copyID === undefined && state.writes <= newest.writes);
     }
     // The owner only follows advice, which must never cost the last copy of the current data.
-    if (words[1] === 'discard')
+    if (words[1] === 'discard' || words[1] === 'empty')
       data.discard(({ state, copyID }) => copyID === words.at(-1) && !contains(newest, state));
   }
 

@@ -126,6 +126,30 @@ describe('the state of a manager that leaves', function () {
       );
   });
 
+  it('has a removed secret only encrypted, and leaves nothing on a worker that had it', async () => {
+    const { daemons, daemon } = cluster;
+    const worker = await daemons.start(await daemons.options());
+    await worker.join(
+      joinRequest(daemon.manager()!.view.cluster()!.JoinTokens!.Worker, daemons.optionsOf(daemon).listenAddress),
+    );
+    const engine = daemons.engines.get(worker)!;
+    engine.registry!.add('web:latest');
+    await cluster.run(
+      'service create -d --name web --no-resolve-image --constraint node.role==worker --secret key web',
+    );
+    await eventually(() => engine.running().length === 1, 'the task runs');
+    await worker.leave();
+    assert.deepEqual(
+      filesOf(worker)
+        .map(({ name }) => name)
+        .filter((name) => name !== 'former-node.json'),
+      [],
+    );
+    for (const line of ['service rm web', 'secret rm key']) await cluster.run(line);
+    assert.deepEqual(await kinds(), ['secret', 'service']);
+    for (const { parentPath, name } of filesOf()) assert.ok(!readFileSync(join(parentPath, name)).includes(canary));
+  });
+
   it('is kept by at least one of the managers if all leave at once', async () => {
     const managers = [cluster.daemon, await addManager()];
     const results = await Promise.all(managers.map((daemon) => daemon.leave()));

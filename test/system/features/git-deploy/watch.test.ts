@@ -6,7 +6,7 @@ import { brokenImage } from '../../../helpers/deployments/stack-cluster.js';
 import { eventually } from '../../../helpers/eventually.js';
 import { GitCluster } from '../../../helpers/git/git-cluster.js';
 import { itInFull } from '../../../helpers/seeds.js';
-import { argumentsIn } from '../../../helpers/suggested-commands.js';
+import { argumentsIn, commandIn } from '../../../helpers/suggested-commands.js';
 
 const composeFile = (image: string, volume = 'data') => `services:
   web: {image: "${image}", volumes: ["data:/data"]}
@@ -336,6 +336,34 @@ describe('a stack that watches a git repository', () => {
       assert.equal(image(), 'web:2');
     },
   );
+
+  it('goes to the trash when it is disconnected, and comes back with its keys and rights', async () => {
+    cluster.tree.commit(stateless('web:1'));
+    await watch('--allow-builds ');
+    const state = () => {
+      const { Secrets, Settings, WebhookID, TokenID } = cluster.store.get('GitSource', 'shop')!;
+      return [Secrets, Settings, WebhookID, cluster.store.get('AccessToken', TokenID)?.Spec];
+    };
+    const before = state();
+    await cluster.shoal('git rm shop');
+    const { body, text } = await cluster.api.call('GET', '/shoal/trash');
+    assert.deepEqual([body.Entries[0].Kind, body.Entries[0].Name, body.Entries.length], ['git', 'shop', 1]);
+    assert.doesNotMatch(text, /PRIVATE KEY|AGE-SECRET/);
+    const token = await cluster.api.call('POST', '/shoal/tokens/create', {
+      Name: 'ci',
+      Role: 'operate',
+      Stack: 'shop',
+    });
+    const headers = { Authorization: `Bearer ${token.body.Token}` };
+    assert.equal((await cluster.api.call('POST', '/shoal/trash/shop/restore', undefined, headers)).status, 403);
+
+    await watch();
+    const refusal = await cluster.api.call('POST', '/shoal/trash/shop/restore');
+    for (const line of commandIn(refusal.body.message).split(' && ')) await cluster.shoal(line.replace('shoal ', ''));
+    assert.deepEqual(state(), before);
+    await cluster.push(stateless('web:2'));
+    assert.equal(image(), 'web:2');
+  });
 
   itInFull('finishes a run under the next leader, without repeating a deployment that was stored', async () => {
     await watchStateless();

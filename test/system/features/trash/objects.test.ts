@@ -3,10 +3,12 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { deployment_bytes_max } from '../../../../src/features/stacks/limits.js';
+import { trashLimits } from '../../../../src/features/trash/change-checks.js';
 import { findUnusedImages } from '../../../../src/manager/images/needed-images.js';
 import { stackLabel } from '../../../../src/model/service/stack-label.js';
 import { trash_ms } from '../../../../src/model/trash.js';
 import { encodeTransaction } from '../../../../src/store/transaction-codec.js';
+import { cli } from '../../../helpers/cli.js';
 import { ReleasingCluster } from '../../../helpers/deployments/releasing-cluster.js';
 import { rememberStack } from '../../../helpers/deployments/stack-history.js';
 import { commandIn } from '../../../helpers/suggested-commands.js';
@@ -183,6 +185,32 @@ describe('the trash', () => {
     const own = await asToken('operate', 'shop');
     assert.match((await own('POST', '/shop/restore')).body.message, /needs the role admin/);
     await run('trash restore shop');
+  });
+
+  it('asks at a terminal before it is emptied', async () => {
+    await createSecret('key', 'x');
+    await run('secret rm key');
+    const type = (input: string) =>
+      cli({ host: `unix://${cluster.api.socket}` }, ['trash', 'empty'], { input, isTyped: true });
+    assert.match((await type('\n')).err, /^Delete everything in the trash permanently\?.*Nothing was deleted/);
+    assert.deepEqual(await entries(), ['secret:key']);
+    assert.equal((await type('y\n')).out, 'Deleted secret key\n');
+  });
+
+  it('refuses new objects while it is too large, until the suggested commands have made room', async () => {
+    const ID = 'large';
+    const TrashedObject = { ID, SizeBytes: trashLimits.MiB * 2 ** 20 + 1, Config: { ID, Spec: { Name: ID } } };
+    await run('service create -d --name old web');
+    cluster.api.backend.commit({
+      Operations: [{ Action: 'create', TrashedObject }],
+      Time: new Date(cluster.clock.now()).toISOString(),
+    });
+    await run('service rm old');
+    await run('trash restore old');
+    const refusal = await refusalOf('service create -d --name web web');
+    await followAdvice(refusal);
+    await run(commandIn(refusal, 'trash empty').replace('shoal ', '').replace('NAME', ID));
+    await run('service create -d --name web web');
   });
 
   it('keeps an entry and its image for seven days, also under a new leader', async () => {

@@ -6,7 +6,13 @@ import { tendCopy } from '../../../../src/features/volume-data/changes/old-copie
 import { MountController } from '../../../../src/features/volume-data/mounts/controller.js';
 import { protectedVolumes } from '../../../../src/features/volume-data/protection/protected-volumes.js';
 import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
-import { implicitMounts, keptMountsOf, keptVolumesOf } from '../../../../src/manager/volumes/implicit-mounts.js';
+import {
+  implicitMounts,
+  keptMountsOf,
+  keptVolumesOf,
+  leftoversFor,
+} from '../../../../src/manager/volumes/implicit-mounts.js';
+import { complete } from '../../../../src/model/encoding/codec.js';
 import { seededRandom } from '../../../../src/model/random.js';
 import type { VolumeContents } from '../../../../src/model/types.js';
 import { volumeNamesOf } from '../../../../src/model/volume/copies.js';
@@ -124,7 +130,7 @@ describe('the check of data before a change', () => {
     assert.deepEqual(kept(), [hex]);
     const output = await run('stack rm shop');
     assert.match(output, /the former anonymous volume at \/tables/);
-    assert.doesNotMatch(output, /the data in|volume discard/);
+    assert.doesNotMatch(output, /the data in|trash empty/);
     assert.equal(copies().length, 1);
   });
 
@@ -145,16 +151,51 @@ describe('the check of data before a change', () => {
     assert.deepEqual(kept(), []);
   });
 
-  it('keeps the first and the last two volumes of a crash loop whose tasks get new ones', async () => {
+  it("keeps the volume of each of a global service's tasks, and a restored service gets the last one", async () => {
     await api.addService('shop_all', 'shop', 'shop_all', [], { Mode: { Global: {} } });
+    api.commit(updateIfUnchanged('Task', { ...view.get('Task', 'task1shop_all')!, Slot: 0 }));
     for (let [at, id] = [1, 'task1shop_all']; at <= 6; id = `task${at++}`) {
       report('data', String(at).repeat(64), id);
-      replaceTask(id, `task${at}`);
+      if (at < 6) replaceTask(id, `task${at}`);
     }
-    assert.deepEqual(
-      copies().map((copy) => volumeNamesOf(copy)[0]![0]),
-      ['1', '5', '6'],
+    await run('service rm shop_all');
+    assert.equal(
+      copies()
+        .map((copy) => volumeNamesOf(copy)[0]![0])
+        .join(''),
+      '123456',
     );
+    assert.ok(protectedVolumes(view).get('n2')!.Names.includes('6'.repeat(64)));
+    await run('trash restore shop_all');
+    const next = complete('Task', { ServiceID: view.byName('Service', 'shop_all')!.ID, NodeID: 'n2' });
+    assert.deepEqual(
+      leftoversFor(view, next).map(({ Source }) => Source),
+      ['6'.repeat(64)],
+    );
+  });
+
+  it("gives a global service's next task the volume of one that has crashed, until the service is updated", async () => {
+    await api.addService('shop_all', 'shop', 'shop_all', [], { Mode: { Global: {} } });
+    const first = view.get('Task', 'task1shop_all')!;
+    const taken = () => leftoversFor(view, first).map(({ Source, Target }) => [Source, Target]);
+    const crash = (ID: string) => {
+      api.commit({ Action: 'observe', Task: { ID, Status: { ...first.Status, State: 'failed' } } });
+      lead();
+    };
+    report('data', hex, first.ID);
+    crash(first.ID);
+    assert.deepEqual(taken(), [[hex, '/tables']]);
+    api.commit({
+      Action: 'create',
+      Task: { ...first, ID: 'next', KeptVolumes: { Mounts: leftoversFor(view, first) } },
+    });
+    lead();
+    assert.deepEqual(copies(), []);
+    crash('next');
+    const expires = () => tendCopy(view, copies()[0]!, () => true).length > 0;
+    assert.deepEqual([taken().length, expires()], [1, false]);
+    await run('service update --env-add A=b shop_all');
+    assert.deepEqual([taken(), expires()], [[], true]);
   });
 
   it('lets a replica leave a node that is down only if its anonymous volume is empty', async () => {
@@ -216,7 +257,8 @@ describe('the check of data before a change', () => {
   it('removes nothing of a stack if later services would lose data, even more than an error can list', async () => {
     for (const at of '0123456789') {
       await api.addService(`shop_last${at}`, 'shop', 'shop_last', [], { Mode: { Global: {} } });
-      report('data', at.repeat(64), `task1shop_last${at}`);
+      const Anonymous = { TaskID: `task1shop_last${at}`, Target: '/tables' };
+      api.addVolume('node2', at.repeat(64), { Anonymous, Contents: 'data', Options: { size: '1G' } });
     }
     const { index } = view;
     assert.match((await api.shoal('stack rm shop')).err, /tasks of shop_last.*more, in shop_last.*--accept-data-loss/s);

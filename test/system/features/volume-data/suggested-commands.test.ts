@@ -123,7 +123,7 @@ describe('the command that a message about volumes suggests', () => {
 
   for (const [inStatus, inTrash, effect] of [
     ['volume promote', 'trash restore', 'goes back to'],
-    ['volume discard', 'trash empty', 'removes'],
+    ['trash empty', 'trash empty', 'removes'],
   ] as const) {
     async function followForOldCopy(message: string, start: string = inStatus): Promise<void> {
       const [{ ID }, before] = [copies().find((copy) => copy.Purpose !== 'standby')!, cluster.served()];

@@ -3,9 +3,9 @@ import { protectedVolumes } from '../../../../src/features/volume-data/protectio
 import { reason } from '../../../../src/model/reasons/reasons.js';
 import { trash_ms } from '../../../../src/model/trash.js';
 import type { VolumeDescription } from '../../../../src/model/types.js';
+import { directoryVolumeName } from '../../../../src/model/volume/aliases.js';
 import { eventually } from '../../../helpers/eventually.js';
 import { RecoveringCluster } from '../../../helpers/recovering-cluster.js';
-import { stackLabels } from '../../../helpers/reported-volumes.js';
 import { commandIn } from '../../../helpers/suggested-commands.js';
 
 describe('a volume that is removed', () => {
@@ -79,26 +79,95 @@ describe('a volume that is removed', () => {
     assert.deepEqual([cluster.nodes.nodesOf('db'), await trash()], [['node1'], ['data on node2']]);
   });
 
-  it('keeps its service waiting, and does not expire, after its restore has failed', async () => {
-    await cluster.deploy('', ['node2']);
-    await cluster.run('shoal service scale -d db=0');
-    await cluster.run('shoal volume rm data');
-    cluster.nodes.unresponsiveNodes.add('node1');
-    await cluster.run('shoal trash restore data');
-    const [change] = cluster.nodes.store.list('VolumeChange');
-    cluster.nodes.commit([{ Action: 'update', VolumeChange: { ...change!, Phase: 'failed' } }]);
-    await cluster.run('shoal service scale -d db=1');
-    pass(2 * trash_ms);
+  describe('and whose restore fails', () => {
     const isPlaced = () => cluster.nodes.desiredUp('db')[0]!.NodeID !== '';
-    assert.deepEqual([isPlaced(), await trash()], [false, ['data on node1']]);
-    await cluster.run('shoal trash empty');
-    assert.ok(isPlaced());
+    beforeEach(async () => {
+      await cluster.deploy('', ['node2']);
+      await cluster.run('shoal service scale -d db=0');
+      await cluster.run('shoal volume rm data');
+      cluster.nodes.failure = 'no space';
+      await cluster.run('shoal trash restore data');
+      await cluster.run('shoal service scale -d db=1');
+      pass(2 * trash_ms);
+    });
+
+    it('keeps its service waiting, does not expire, and comes back once the cause is fixed', async () => {
+      assert.deepEqual([isPlaced(), await trash()], [false, ['data on node1']]);
+      assert.equal((await cluster.problems('volume-promotion-failed'))[0]!.Details, 'no space');
+      const [copy] = cluster.nodes.store.list('VolumeCopy');
+      cluster.nodes.failure = '';
+      pass(10_000);
+      assert.deepEqual([cluster.served(), await trash()], [[copy!.ID], []]);
+      assert.deepEqual(await cluster.problems('volume-promotion-failed'), []);
+    });
+
+    it('lets its service start empty by the command that the status names', async () => {
+      await cluster.run(commandIn((await cluster.problems('volume-promotion-failed'))[0]!.Remedy));
+      assert.ok(isPlaced());
+    });
   });
 
-  it('stays if it has options and yet has its own files', async () => {
-    addVolume('node1', 'limited', { Options: { size: '10G' } });
-    assert.match(await refusalOf('shoal volume rm limited'), /has options with which Shoal cannot keep it/);
+  it('refuses the restore of its stack if its node has lost it, and is named once it is given up', async () => {
+    await createInShop('shop_db', 'shop_data');
+    await cluster.run('shoal stack rm --volumes shop');
+    const [copy] = cluster.nodes.store.list('VolumeCopy');
+    cluster.nodes.removeVolume('node1', `shoal-copy-${copy!.ID}-shop_data`);
+    cluster.nodes.apply({ Operations: [{ Action: 'update', VolumeCopy: copy }], Time: '2020-01-01T00:00:00Z' });
+    cluster.settle();
+    const refusal = await refusalOf('shoal trash restore shop');
+    assert.match(refusal, /node1 no longer has the data of shop_data/);
+    await cluster.run(commandIn(refusal));
+    assert.match(await cluster.run('shoal trash restore shop'), /shop_db starts without the data of shop_data/);
   });
+
+  for (const [kind, flags] of [
+    ['a plugin has its data', 'volume-driver=rexray'],
+    ['it has a size limit', 'volume-opt=size=10G'],
+  ])
+    describe(`while ${kind}`, () => {
+      const Engine = { Plugins: [{ Type: 'Volume', Name: 'rexray' }] };
+      const exists = () => cluster.nodes.engine('node1').has('cloud');
+      beforeEach(async () => {
+        cluster.nodes.commit([
+          {
+            Action: 'observe',
+            Node: { ID: 'node1', Description: { ...cluster.nodes.store.get('Node', 'node1')!.Description, Engine } },
+          },
+        ]);
+        await create('db', `cloud,${flags}`);
+        await cluster.run('shoal service scale -d db=0');
+        assert.match(await refusalOf('shoal volume rm cloud'), /is in use by the service db/);
+        await cluster.run('shoal service rm db');
+        const { status, body } = await cluster.call('DELETE', '/volumes/cloud');
+        assert.equal(status, 409);
+        assert.match(await cluster.run(commandIn(body.message)), /keeps its name in the trash/);
+      });
+
+      it('is deleted only after seven days', async () => {
+        pass(trash_ms - 600_000);
+        assert.deepEqual([exists(), await trash()], [true, ['cloud on node1']]);
+        pass(1_200_000);
+        assert.deepEqual([exists(), cluster.nodes.store.count('VolumeCopy')], [false, 0]);
+      });
+
+      it('leaves the trash on all nodes if it is restored on one', async () => {
+        cluster.nodes.addNode('node2');
+        addVolume('node2', 'cloud', cluster.nodes.engine('node1').get('cloud'));
+        await cluster.run(commandIn(await cluster.run('shoal volume rm --node node2 cloud')));
+        pass(2 * trash_ms);
+        assert.deepEqual([exists(), await trash()], [true, []]);
+      });
+
+      it('is not deleted by a node that returns after a service has mounted it again', async () => {
+        cluster.nodes.addNode('node2');
+        cluster.crash();
+        pass(2 * trash_ms);
+        await create('db', `cloud,${flags}`);
+        cluster.nodes.setNodeState('node1', 'ready');
+        cluster.settle();
+        assert.deepEqual([exists(), cluster.nodes.store.count('VolumeWork')], [true, 0]);
+      });
+    });
 
   it('is protected from pruning again once it is restored', async () => {
     await cluster.deploy('', []);
@@ -205,7 +274,7 @@ describe('a volume that is removed', () => {
     cluster.crash('node2');
     const output = await cluster.run('shoal trash empty');
     assert.ok((await trash()).includes('data on node1'));
-    await cluster.run(commandIn(/data on node1 stays.*/.exec(output)![0]));
+    await cluster.run(commandIn(/data on node1 stays.*/.exec(output)![0], 'volume discard'));
     assert.ok(!(await trash()).includes('data on node1'));
   });
 
@@ -226,6 +295,24 @@ describe('a volume that is removed', () => {
       assert.deepEqual([found.sort(), await trash()], [ids.sort(), []]);
     });
 
+    it("takes a global service's project directory along from each node, and its tasks wait for its return", async () => {
+      const path = '/srv/shoal/shop/project/spool';
+      const flags = `--mode global --mount type=bind,src=${path},dst=/spool -l 'shoal.project.paths={"/spool":"./spool"}'`;
+      await createInShop('shop_agent', 'shop_state', flags);
+      for (const id of ['node1', 'node2']) cluster.nodes.directories.add(`${id}:${directoryVolumeName(path)}`);
+      await cluster.run('shoal stack rm --volumes shop');
+      assert.deepEqual((await trash()).slice(0, 2), [`${path} on node1`, `${path} on node2`]);
+      cluster.nodes.unresponsiveNodes.add('node2');
+      await cluster.run('shoal trash empty shop_state && shoal trash restore shop');
+      assert.deepEqual(cluster.nodes.nodesOf('shop_agent'), []);
+      cluster.nodes.unresponsiveNodes.clear();
+      cluster.settle();
+      assert.deepEqual(
+        [cluster.nodes.nodesOf('shop_agent').sort(), cluster.nodes.directories.size, await trash()],
+        [['node1', 'node2'], 2, []],
+      );
+    });
+
     it('does not replace the volume of another replica when it is restored', async () => {
       await cluster.run('shoal stack rm shop');
       await cluster.run('shoal volume rm --node node2 shop_data');
@@ -234,15 +321,13 @@ describe('a volume that is removed', () => {
       assert.deepEqual([has('node1'), has('node2'), await trash()], [true, true, []]);
     });
 
-    it('stays if the stack has only borrowed it, another service mounts it, or a plugin has its data', async () => {
+    it('stays if the stack has only borrowed it, or another service mounts it', async () => {
       addVolume('node1', 'lent');
-      addVolume('node1', 'shop_cloud', { Driver: 'rexray', Labels: stackLabels('shop') });
       await createInShop('shop_web', 'lent');
       await create('report', 'shop_data', '--replicas 0');
       const output = await cluster.run('shoal stack rm --volumes shop');
       assert.match(output, /lent on node1 was not created by its stack/);
       assert.match(output, /shop_data on node2 is in use by the service report/);
-      assert.match(output, /shop_cloud on node1 is managed by the plugin rexray/);
       assert.deepEqual(await trash(), []);
     });
 
@@ -255,6 +340,8 @@ describe('a volume that is removed', () => {
       assert.equal((await call('DELETE', '/shoal/volumes/foreign')).status, 404);
       assert.equal((await call('DELETE', '/volumes/foreign')).status, 403);
       assert.match((await call('DELETE', '/shoal/volumes/lent')).text, /was not created by its stack/);
+      assert.equal((await call('DELETE', '/shoal/volumes/shop_data?node=node2')).status, 200);
+      assert.deepEqual(await trash(token), ['shop_data on node2']);
       assert.equal((await call('DELETE', '/shoal/stacks/shop/volumes')).status, 200);
       assert.deepEqual(await trash(token), ['shop_data on node1', 'shop_data on node2']);
       const [copy] = [...cluster.nodes.store.list('VolumeCopy')].filter(({ Stack }) => Stack === 'shop');
