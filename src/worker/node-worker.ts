@@ -332,6 +332,11 @@ export class NodeWorker {
     return graces.length === 0 ? undefined : Math.max(...graces);
   }
 
+  /** See Agent. */
+  saveAllFiles(): Promise<void> {
+    return this.#agent.saveAllFiles();
+  }
+
   /** After the removal from the cluster, which runs the tasks elsewhere. */
   #stopAllTasks(): void {
     this.#assign({

@@ -10,6 +10,7 @@ import { simulateOneOffTasks } from './cluster/one-off/scenario.js';
 import { oneOffStories } from './cluster/one-off/stories.js';
 import { simulateOutages } from './cluster/outages/scenario.js';
 import { simulateComposeTakeover } from './cluster/owner/compose-takeover.js';
+import { containerFileStories } from './cluster/owner/container-file-stories.js';
 import { newVolumeStories } from './cluster/owner/new-volume-stories.js';
 import { simulateRecovery, simulateRecoveryWithTrash } from './cluster/owner/recovery.js';
 import { simulateOwner } from './cluster/owner/scenario.js';
@@ -67,6 +68,7 @@ export const scenarios = {
   'owner-trash': inWorld(simulateRecoveryWithTrash),
   'owner-takeover': inWorld(simulateComposeTakeover),
   'new-volume': (seed) => inWorld(simulateStories(newVolumeStories))(seed, {}),
+  'container-files': (seed) => inWorld(simulateStories(containerFileStories))(seed, {}),
   idle: inWorld(simulateIdle),
   far: inWorld(simulateFarApart),
   proxies: inWorld(simulateProxies),

@@ -319,10 +319,11 @@ export class ClusterMember {
     return this.#worker.verifyNetworks();
   }
 
-  /** Has the node's tasks stop before it leaves, as in an update. Best effort. */
+  /** Has the node's tasks stop before it leaves, as in an update, and saves the files of their containers. Best effort. */
   async drain(): Promise<void> {
     const worker = this.#worker;
     if (worker !== undefined && !this.#isLastManager) await drainNode(this.#leaveContext, worker);
+    await worker?.saveAllFiles();
   }
 
   /** Leaves the Raft group if there are other managers, so that they no longer count this one for the quorum. Best effort; stops role changes. */

@@ -58,6 +58,7 @@ export type LocalWorker = Pick<
   | 'taskAdoption'
   | 'hasAppliedRoutes'
   | 'remainingStopGrace_ms'
+  | 'saveAllFiles'
   | 'verifyNetworks'
   | 'localStatus'
   | 'unmanagedContainers'

@@ -7,6 +7,7 @@ import { parseBytes, parseDuration } from '../../model/units.js';
 import { copierLabel, copyLabel, generationLabel, protectionLabel } from '../../model/volume/copies.js';
 import { volumeDirectoriesLabel } from '../../model/volume/directories.js';
 import { copiesLabelName } from '../../model/volume/failover.js';
+import { savedFilesLabel } from '../../model/volume/saved-files.js';
 
 const bytesPerSecond = expecting('a size such as 50M, at least 64K; or 0 for no limit', (text) => {
   const rate = parseBytes(text.replace(/\/s$/, ''));
@@ -69,6 +70,11 @@ export const volumeDataLabels = {
     'ID of the copy that the volume belongs to, such as incoming data or data left by a move',
   ),
   cache: ownLabel('shoal.cache', 'volume', 'Program whose cache the volume holds; the volume is safe to remove'),
+  savedFiles: ownLabel(
+    savedFilesLabel,
+    'volume',
+    "Marks a replaced container's files in the trash, and describes them",
+  ),
   generation: ownLabel(generationLabel, 'volume', 'The generation of another volume, which restored managers read'),
   protection: ownLabel(protectionLabel, 'container', 'Node whose volumes the container protects from pruning'),
   copier: ownLabel(

@@ -4,7 +4,10 @@ import { runtimeOf } from '../../model/runtime.js';
 import type { Task, ToNode, VolumeWork, VolumeWorkReport } from '../../model/types.js';
 import { volumeNamesOf } from '../../model/volume/copies.js';
 import type { NodeContext, NodeFeature, StartNodeFeature } from '../../worker/tasks/node-feature.js';
+import { ContainerArchives } from './container-files/container-archives.js';
+import { FileSaver } from './container-files/file-saver.js';
 import { hasItsData } from './lost/empty-start-guard.js';
+import { CopyVolumes } from './machine/copy-volumes.js';
 import { NodeVolumeMachine } from './machine/node-volume-machine.js';
 import type { VolumeMachine } from './machine/volume-machine.js';
 import { fillNamedVolumes } from './mounts/fill-named-volumes.js';
@@ -22,6 +25,9 @@ export const startVolumeWorker: StartNodeFeature = (node) => {
   if (host?.engineAccess === undefined) return undefined;
   const container = new ProtectionContainer(host.engineAccess, nodeID, node.random);
   const protection = new VolumeProtection(node, container);
+  const copies = new CopyVolumes(host.engineAccess, protection);
+  const archives = new ContainerArchives(host.engineAccess, node.engine.volumes, copies, container, host.diskReserve);
+  const files = new FileSaver(node, archives, protection);
   const machine = new NodeVolumeMachine({
     protection,
     nodeID,
@@ -33,7 +39,7 @@ export const startVolumeWorker: StartNodeFeature = (node) => {
     ...runtimeOf(host, 'volumes'),
   });
   host.clusterPort.addService(serviceDefinition('VolumeTransfer'), machine.handlers());
-  return new VolumeWorker(node, machine, protection);
+  return new VolumeWorker(node, machine, protection, files);
 };
 
 /** Does the work with volumes that managers order from this node. */
@@ -48,6 +54,7 @@ export class VolumeWorker implements NodeFeature {
     private readonly node: NodeContext,
     private readonly machine: VolumeMachine,
     private readonly protection?: VolumeProtection,
+    private readonly files?: FileSaver,
   ) {}
 
   add(task: Task): void {
@@ -69,6 +76,10 @@ export class VolumeWorker implements NodeFeature {
   /** The engine removes anonymous volumes with their container, so those that are kept must be protected by then. */
   beforeRemoval(): Promise<void> | undefined {
     return this.protection?.whenIdle();
+  }
+
+  saveFiles(containerID: string, task: Task | undefined): Promise<void> | undefined {
+    return this.files?.save(containerID, task);
   }
 
   receive({ VolumeOrders, ProtectedVolumes }: ToNode): void {
@@ -112,6 +123,7 @@ export class VolumeWorker implements NodeFeature {
         this.#sharingVolumes(Work).some(({ work }) => work.ID !== Work.ID && copyingActions.includes(work.Action));
       const surroundings = {
         machine: this.machine,
+        files: this.files?.engine,
         send,
         clock,
         isCopiedByOthers,
@@ -130,6 +142,7 @@ export class VolumeWorker implements NodeFeature {
   stop(): void {
     this.#isStopped = true;
     this.protection?.stop();
+    this.files?.engine.stop();
     for (const running of this.#ordered.values()) running.withdraw();
   }
 

@@ -72,8 +72,8 @@ export class DockerEngine implements Engine {
     this.newcomer = new Docker(connectionOptions(currentPath(), new EngineHTTPAgent(currentPath, false)));
     this.images = new DockerImages(docker, this.requests);
     this.volumes = new DockerVolumes(docker, this.requests);
-    const { request, hijack, events } = this.requests;
-    this.access = { request, hijack, events, images: this.images, socketPath: currentPath };
+    const { request, download, hijack, events } = this.requests;
+    this.access = { request, download, hijack, events, images: this.images, socketPath: currentPath };
   }
 
   /** The returned function records a container action that has succeeded. */

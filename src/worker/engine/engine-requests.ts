@@ -31,7 +31,7 @@ const timeout_ms_default = 120_000;
 const reads_max = 256;
 
 /** The real engine's client, for requests that `Engine` lacks. */
-export interface EngineAccess extends Pick<EngineRequests, 'request' | 'hijack' | 'events'> {
+export interface EngineAccess extends Pick<EngineRequests, 'request' | 'download' | 'hijack' | 'events'> {
   images: ImageStore;
   /** Where the engine listens at present. */
   socketPath(): string;
@@ -52,6 +52,12 @@ export class EngineRequests {
   readonly request = <Response>(what: string, method: string, path: string, call: EngineCall = {}): Promise<Response> =>
     this.run(what, call.timeout_ms ?? timeout_ms_default, (abortSignal) =>
       dialEngine<Response>(this.modem, { ...modemRequest(method, path, call), abortSignal }),
+    );
+
+  /** A GET whose body is read as a stream. */
+  readonly download = (what: string, path: string, call: Pick<EngineCall, 'query'>): Promise<Readable> =>
+    this.run(what, timeout_ms_default, (abortSignal) =>
+      dialEngine<Readable>(this.modem, { ...modemRequest('GET', path, call), isStream: true, abortSignal }),
     );
 
   /** A POST after which the connection carries standard input and multiplexed output. */

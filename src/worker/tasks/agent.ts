@@ -4,6 +4,7 @@
 //   task-controller.ts  drives a task to its goal; task-step.ts decides the next step, step-loop.ts runs and retries the steps
 //   task-container.ts   makes the engine calls; ../container/container-config.ts determines the container's options
 //   container-reuse.ts  takes the container of an earlier task instead of creating one
+//   container-disposal.ts  has the files of a container saved, and removes it
 //   outside-changes.ts  tells what others did to a container from what its task did; task-end.ts says what that means for the task
 //   local-restarter.ts  restarts tasks while the node has no manager; live-tasks.ts then says which serve
 //   node-ports.ts       keeps the ports that lead to tasks out of the way of published ones
@@ -29,6 +30,7 @@ import type { PortProbe } from '../readiness/port-probe.js';
 import { defaultFileAccess, TaskFiles } from '../secrets/task-files.js';
 import { AdaptiveConcurrency } from './adaptive-concurrency.js';
 import { CleanupFailures } from './cleanup-failures.js';
+import { ContainerDisposal } from './container-disposal.js';
 import { ImagePulls } from './image-pulls.js';
 import { LiveTaskFeed } from './live-tasks.js';
 import { LocalRestarter } from './local-restarter.js';
@@ -129,6 +131,10 @@ export class Agent {
       onConflict: (id) => this.controllers.get(id)?.reviewPorts(),
     });
     const secretsOf = (task: Task) => this.context.files.assigned.secretTextsOf(task);
+    const started = Object.values({ ...features, ...options.features }).flatMap(
+      (start) => start({ ...options, nodeID: node.id, engine, secretsOf }) ?? [],
+    );
+    const cleanupFailures = new CleanupFailures(options.limitations);
     this.context = {
       engine,
       node,
@@ -148,12 +154,18 @@ export class Agent {
       files: new TaskFiles(options.tmpfsDirectory, log),
       networks: options.networks,
       volumes: options.volumes,
-      features: Object.values({ ...features, ...options.features }).flatMap(
-        (start) => start({ ...options, nodeID: node.id, engine, secretsOf }) ?? [],
-      ),
+      features: started,
       ports: this.ports,
       observation: new PortObservation(options.portProbe, options.limitations),
-      cleanupFailures: new CleanupFailures(options.limitations),
+      cleanupFailures,
+      disposal: new ContainerDisposal({
+        engine,
+        features: started,
+        changeLimiter: changes,
+        cleanupFailures,
+        clock,
+        log,
+      }),
       reportStatus: (taskID, status, isAwaited) => {
         for (const feature of this.features) feature.recordStatus?.(taskID, status);
         this.reports.add(taskID, status, isAwaited);
@@ -161,6 +173,7 @@ export class Agent {
         if (isFinal(status.State ?? '')) this.context.logRotation.unrotated.clear(taskID);
         if (this.controllers.has(taskID)) this.restarter.recordStatus(taskID, status);
         this.liveTasks.recordChange();
+        this.saveAbandonedFiles([taskID]);
       },
       isHeldByAnother: (id, taskID) => this.hasOtherTask(taskID, (other) => other.holds(id)),
       leaveToOthers: (container, taskID) => {
@@ -183,7 +196,7 @@ export class Agent {
     });
     this.unmanagedContainers = new UnmanagedContainers({ engine, networks, attached: this.attached, log });
     this.concurrency = new AdaptiveConcurrency(this.context.changeLimiter, concurrentChanges_min, clock);
-    this.orphans = new OrphanedContainers(engine, log, this.context.cleanupFailures, this.features, (id) =>
+    this.orphans = new OrphanedContainers(engine, log, cleanupFailures, this.context.disposal, (id) =>
       this.hasOtherTask('', (task) => task.uses(id)),
     );
     this.monitor = new EngineMonitor({
@@ -215,6 +228,7 @@ export class Agent {
       this.attached.releaseTask(id);
     }
     files.assigned.remove(assignments.RemovedSecretIDs, assignments.RemovedConfigIDs);
+    this.saveAbandonedFiles(assignments.Tasks.map(({ ID }) => ID));
     if (!assignments.Full) return;
 
     const assigned = new Set(assignments.Tasks.map((task) => task.ID));
@@ -280,6 +294,13 @@ export class Agent {
     return [...this.controllers.values()].flatMap((controller) => controller.remainingStopGrace_ms ?? []);
   }
 
+  /** For a node that leaves its cluster, and then removes all containers. Never rejects. */
+  async saveAllFiles(): Promise<void> {
+    const { engine, disposal, node } = this.context;
+    for (const { id, labels } of await engine.list({ [labelNames.nodeID]: node.id }).catch(() => []))
+      await disposal.trySave(id, this.controllers.get(labels[labelNames.taskID] ?? '')?.current);
+  }
+
   /** Sends queued status reports immediately. */
   flushReports(): void {
     this.reports.flush();
@@ -342,6 +363,7 @@ export class Agent {
 
   private removeTask(taskID: string): void {
     this.context.logRotation.unrotated.clear(taskID);
+    this.context.disposal.forget(this.controllers.get(taskID)!.current);
     this.controllers.delete(taskID);
     this.check.remove(taskID);
     this.restarter.remove(taskID);
@@ -350,6 +372,16 @@ export class Agent {
     this.context.files.removeFiles(taskID);
     this.context.networks.releaseTask(taskID);
     if (this.hasFullAssignment && this.isEngineReady) this.orphans.removeAll();
+  }
+
+  /** The task history keeps a container for days, and any prune takes it. So its files are saved as soon as no task is to start it again. */
+  private saveAbandonedFiles(taskIDs: Iterable<string>): void {
+    for (const taskID of this.isEngineReady ? taskIDs : []) {
+      const controller = this.controllers.get(taskID);
+      if (!controller?.isOver) continue;
+      const isNeeded = (id: string) => this.hasOtherTask('', (other) => !other.isOver && other.uses(id));
+      this.context.disposal.saveAfterEnd(controller.current, isNeeded);
+    }
   }
 
   private hasOtherTask(taskID: string, matches: (controller: TaskController) => boolean): boolean {
@@ -384,6 +416,7 @@ export class Agent {
     for (const [id, controller] of this.controllers) controller.compareWithList(ofTask.get(id));
     if (this.hasFullAssignment) this.orphans.removeAll();
     this.check.recordContainers(containers);
+    this.saveAbandonedFiles(this.controllers.keys());
   }
 
   private pause(): void {

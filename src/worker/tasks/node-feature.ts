@@ -73,6 +73,8 @@ export interface NodeFeature {
   beforeRemoval?(): Promise<void> | undefined;
   /** The last chance to read a container before its removal, also one whose task this node does not know. Never rejects. */
   salvage?(container: Pick<ContainerSummary, 'id' | 'labels'>): Promise<void>;
+  /** The node is giving up the container: see `ContainerDisposal`. May be called again. If it rejects, the container is not removed. */
+  saveFiles?(containerID: string, task: Task | undefined): Promise<void> | undefined;
   recordStatus?(taskID: string, status: TaskStatus): void;
   /** The engine's disk is nearly full. Frees what it may, and resolves with the largest consumers of the rest. */
   relieveDisk?(): Promise<string>;

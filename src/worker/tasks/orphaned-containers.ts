@@ -5,7 +5,7 @@ import { labelNames } from '../container/labels.js';
 import type { ContainerEvent, ContainerSummary } from '../engine/container.js';
 import type { Engine } from '../engine/engine.js';
 import type { CleanupFailures } from './cleanup-failures.js';
-import type { NodeFeature } from './node-feature.js';
+import type { ContainerDisposal } from './container-disposal.js';
 
 /**
  * Containers of tasks that are not assigned to this node. They are kept until the full assignments are known, then stopped. Each is removed
@@ -20,7 +20,7 @@ export class OrphanedContainers {
     private readonly engine: Engine,
     private readonly log: Logger,
     private readonly failures: CleanupFailures,
-    private readonly features: readonly NodeFeature[],
+    private readonly disposal: ContainerDisposal,
     private readonly isUsed: (containerID: string) => boolean,
   ) {}
 
@@ -86,10 +86,10 @@ export class OrphanedContainers {
       return { ...listed, stopGrace_ms: stopGracePeriod_ms(null) }; // its files are damaged
     });
     if (container && container.name !== name && this.isUsed(id)) return this.forget(id); // reused since it was listed
+    if (container?.phase === 'running') await this.disposal.prepareStop(id);
     if (container?.phase === 'running' && !this.stopped) await this.engine.stop(id, container.stopGrace_ms);
     if (this.isUsed(id)) return this.add({ ...listed, phase: 'exited' });
-    for (const feature of this.features) if (feature.salvage) await feature.salvage(container ?? listed);
-    if (container !== undefined && !this.stopped) await this.engine.remove(id);
+    if (container !== undefined && !this.stopped) await this.disposal.remove(container);
     this.forget(id);
   }
 }

@@ -305,11 +305,10 @@ export class TaskContainer {
     await Promise.all(this.context.features.map((feature) => feature.beforeRemoval?.()));
   }
 
-  async remove(container: Container): Promise<void> {
+  /** `current`: the task with its latest status. */
+  async remove(container: Container, current = this.task): Promise<void> {
     await this.prepareRemoval();
-    if (this.context.leaveToOthers(container, this.task.ID)) return;
-    for (const feature of this.context.features) if (feature.salvage) await feature.salvage(container);
-    return this.context.changeLimiter.run(() => this.context.engine.remove(container.id));
+    if (!this.context.leaveToOthers(container, this.task.ID)) await this.context.disposal.remove(container, current);
   }
 
   /** Makes way for a new container, after this one did not start. */

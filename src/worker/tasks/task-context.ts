@@ -11,6 +11,7 @@ import type { PortObservation } from '../readiness/port-observation.js';
 import type { FileAccess, TaskFiles } from '../secrets/task-files.js';
 import type { NodeVolumes } from '../volumes/node-volumes.js';
 import type { CleanupFailures } from './cleanup-failures.js';
+import type { ContainerDisposal } from './container-disposal.js';
 import type { ImagePulls } from './image-pulls.js';
 import type { NodeFeature } from './node-feature.js';
 import type { NodePorts } from './node-ports.js';
@@ -38,6 +39,7 @@ export interface TaskContext extends Runtime {
   ports: NodePorts;
   observation: PortObservation;
   cleanupFailures: CleanupFailures;
+  disposal: ContainerDisposal;
   /** `isAwaited`: see StatusReportBatcher.add. */
   reportStatus(taskID: string, status: TaskStatus, isAwaited?: boolean): void;
   /** Whether another task has the container and has not ended. */

@@ -9,6 +9,7 @@ import { isFinal, isLaterState, stateOrder } from '../../model/task/task-states.
 import type { Task, TaskState, TaskStatus } from '../../model/types.js';
 import type { Container, ContainerEvent, ContainerSummary } from '../engine/container.js';
 import { TaskReadiness } from '../readiness/task-readiness.js';
+import { isConsistentWith, matchesSummary } from './container-agreement.js';
 import { RequestedDataCheck } from './data-check.js';
 import { OutsideChanges } from './outside-changes.js';
 import { asReported } from './restart-status.js';
@@ -114,6 +115,11 @@ export class TaskController {
   /** Whether the task has or had the container, or is to reuse it. */
   uses(containerID: string): boolean {
     return (this.taskContainer.id || this.task.ReusedContainerID) === containerID;
+  }
+
+  /** Whether the task has ended, and will not be restarted here. */
+  get isOver(): boolean {
+    return isFinal(this.status.State) && !shouldRun(this.goal);
   }
 
   /** Whether the task has the container, and has not ended. */
@@ -275,6 +281,7 @@ export class TaskController {
         this.beginToEnd();
         if (this.failure) this.reporter.clearAddresses();
         if (this.failure && endByError(this.failure, true).state === 'failed') await this.evidence.collect();
+        if (!shouldRun(this.goal)) await this.context.disposal.prepareStop(this.taskContainer.id, this.assigned);
         if (this.known === undefined) return; // removed meanwhile
         await this.taskContainer.stop(this.existingContainer());
         if (this.goal === 'removed') await this.taskContainer.prepareRemoval();
@@ -282,7 +289,8 @@ export class TaskController {
         if (this.known !== undefined && this.existingContainer().phase === 'running') this.known = 'unknown';
         return;
       case 'remove':
-        await this.taskContainer[shouldRun(this.goal) ? 'discard' : 'remove'](this.existingContainer());
+        if (shouldRun(this.goal)) await this.taskContainer.discard(this.existingContainer());
+        else await this.taskContainer.remove(this.existingContainer(), this.current);
         this.known = undefined;
         return;
       case 'release':
@@ -482,22 +490,4 @@ export class TaskController {
     if (this.known === undefined || this.known === 'unknown') throw new ShoalError('internal', 'there is no container');
     return this.known;
   }
-}
-
-// Events, lists and inspects of a container come on different connections, in any order.
-
-/** Whether an inspected container agrees with an event. Usually the event of our own start arrives during the inspect. */
-function isConsistentWith(found: Container | undefined, event: ContainerEvent): boolean {
-  if (found === undefined) return event.kind === 'destroy';
-  if (found.id !== event.id) return true;
-  if (event.kind === 'start') return found.started;
-  if (event.kind === 'die') return found.phase === 'exited';
-  return event.kind === 'health' && found.health === event.health;
-}
-
-function matchesSummary(known: KnownContainer, summary: ContainerSummary | undefined): boolean {
-  if (known === 'unknown') return false;
-  return (
-    known?.id === summary?.id && known?.phase === summary?.phase && (known?.health ?? '') === (summary?.health ?? '')
-  );
 }

@@ -8,17 +8,12 @@ import { cleanPath } from '../../model/volume/directories.js';
 import { isGeneratedName } from '../../model/volume/storage.js';
 import { labelNames } from '../container/labels.js';
 import type { EngineVolumes, MountedVolume, MountingContainer } from '../engine/engine.js';
+import { isScratchPath } from './data-paths.js';
 
 /** Most applications write soon after their start, or never. So the interval grows with the age of the container. */
 const interval_ms = { least: 1_000, most: 60_000 };
 /** The engine spends at most one part in this many of its time on a volume. */
 const restFactor = 50;
-
-/** Temporary files, logs, caches and installed dependencies. */
-const isScratchPath = (path: string) =>
-  /^(?:\/var)?\/(?:tmp|run)$|^\/var\/(?:cache|log)(?:\/|$)|\/(?:node_modules|__pycache__|\.cache|\.?venv|\.next)$/.test(
-    path,
-  );
 
 const serviceOf = ({ labels }: MountedVolume) => labels[labelNames.serviceName] ?? '';
 

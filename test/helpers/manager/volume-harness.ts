@@ -2,6 +2,7 @@ import { volumesController } from '../../../src/manager/controllers/volumes.js';
 import { giveUpVolumes } from '../../../src/manager/volumes/give-up.js';
 import { releaseDataOfNode } from '../../../src/manager/volumes/rejoined-nodes.js';
 import { applyVolumeReport } from '../../../src/manager/volumes/reported-volumes.js';
+import { followSavedFiles } from '../../../src/manager/volumes/saved-files.js';
 import { namedVolumesOf } from '../../../src/manager/volumes/task-volumes.js';
 import { complete } from '../../../src/model/encoding/codec.js';
 import { newID } from '../../../src/model/ids.js';
@@ -98,7 +99,9 @@ export class VolumeHarness extends ReconcileHarness {
     const Volumes = [...this.engine(nodeID).values()];
     const report = { Volumes, Removed: this.#removed.get(nodeID) ?? [], IsIncomplete: false };
     this.#removed.delete(nodeID);
-    const nextStep = () => applyVolumeReport(this.store, nodeID, report, () => newID(this.random));
+    const { operations: saved, rest } = followSavedFiles(this.store, nodeID, report, new Date(this.now).toISOString());
+    if (saved.length > 0) this.commit(saved);
+    const nextStep = () => applyVolumeReport(this.store, nodeID, rest, () => newID(this.random));
     for (let operations = nextStep(); operations.length > 0; operations = nextStep()) this.commit(operations);
   }
 

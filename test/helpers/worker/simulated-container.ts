@@ -66,6 +66,8 @@ export class SimulatedContainer {
   cancelEnd: () => void = () => {};
   /** That were run in it. */
   readonly commands: string[] = [];
+  /** What it has written outside its mounts, by path. */
+  readonly files = new Map<string, string>();
   /** Called when it ends. */
   readonly waiting: (() => void)[] = [];
 

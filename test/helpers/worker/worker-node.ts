@@ -16,7 +16,7 @@ import type {
 } from '../../../src/model/types.js';
 import type { Engine } from '../../../src/worker/engine/engine.js';
 import { NodeNetworks } from '../../../src/worker/networks/node-networks.js';
-import { Agent } from '../../../src/worker/tasks/agent.js';
+import { Agent, type AgentOptions } from '../../../src/worker/tasks/agent.js';
 
 export const silentLog = createLogger({ silent: true, transports: [new transports.Console()] });
 
@@ -50,6 +50,7 @@ export class WorkerNode {
   agent: Agent | undefined;
   /** Of the next `start`. */
   acceptsTunnelTraffic = false;
+  features: AgentOptions['features'];
   restartsLocally = true;
   networks: NodeNetworks | undefined;
 
@@ -81,6 +82,7 @@ export class WorkerNode {
       limitations: this.limitations,
       tmpfsDirectory: this.memoryDirectory,
       networks: this.networks,
+      features: this.features,
       send: () => {},
       attachNetwork: () => Promise.reject(new ShoalError('unavailable', 'there are no managers')),
       report: (reports) => {

@@ -67,6 +67,14 @@ export class ProtectionContainer implements ProtectionEngine {
     }
   }
 
+  /** Calls `use` with a container that is never started, through which the engine reads and writes the volume. */
+  async whileMounted(Source: string, Target: string, use: (containerID: string) => Promise<void>): Promise<void> {
+    const Mounts = [{ Type: 'volume', Source, Target, VolumeOptions: onlyIfExists }];
+    const body = { Image: image, Cmd: ['/sleep'], NetworkDisabled: true, HostConfig: { Mounts } };
+    const id = await this.#helpers.create(body, { name: `files-${Source}`, provideImage: () => this.#importImage() });
+    await use(id).finally(() => this.#remove(id));
+  }
+
   async #list(): Promise<Docker.ContainerInfo[]> {
     return (await this.#helpers.list({ label: [this.#labelFilter] })).filter(isCopier);
   }

@@ -1,9 +1,11 @@
 import { SerialQueue } from '../../../model/async/serial-queue.js';
-import { messageOf } from '../../../model/errors.js';
+import { complete } from '../../../model/encoding/codec.js';
+import { messageOf, ShoalError } from '../../../model/errors.js';
 import { newID } from '../../../model/ids.js';
 import type { ProtectedVolumes, VolumeDescription, VolumeGeneration } from '../../../model/types.js';
 import { isDirectoryName } from '../../../model/volume/aliases.js';
 import { generationIn, markerOf } from '../../../model/volume/generations.js';
+import { isOfSavedFiles } from '../../../model/volume/saved-files.js';
 import { isPlainVolume } from '../../../model/volume/storage.js';
 import type { NodeContext } from '../../../worker/tasks/node-feature.js';
 
@@ -30,6 +32,7 @@ export class VolumeProtection {
   readonly #queue = new SerialQueue();
   #queued: Promise<void> | undefined;
   #lastFailure = '';
+  #hasOwnVolumes = false;
   #isStopped = false;
   #cancelCheck = () => {};
 
@@ -48,6 +51,15 @@ export class VolumeProtection {
   /** Resolves once a volume that was just created is protected, if it is to be. */
   async recordCreation(name: string): Promise<void> {
     if (this.#list?.Names.includes(name)) await this.#refresh();
+  }
+
+  /** For the files of a container, which are protected without the managers' word. Throws if a prune or a failure has prevented that. */
+  async createProtected(Name: string, Labels: Record<string, string>): Promise<void> {
+    await this.engine.volumes.create(complete('VolumeDescription', { Name, Driver: 'local', Labels }));
+    this.#hasOwnVolumes = true;
+    await this.#refresh();
+    if (!(await this.engine.protectedNames()).includes(Name))
+      throw new ShoalError('unavailable', `cannot protect a volume from pruning: ${this.#lastFailure || 'it is gone'}`);
   }
 
   /** Resolves once the listed volumes that exist now are protected, or that has failed. */
@@ -92,12 +104,14 @@ export class VolumeProtection {
 
   async #apply(): Promise<void> {
     const inherited = this.#list ? [] : await this.engine.protectedNames();
-    if (inherited.length > 0) this.#list ??= { Names: inherited, Generations: [] };
+    if (inherited.length > 0 || this.#hasOwnVolumes) this.#list ??= { Names: inherited, Generations: [] };
     if (this.#list === undefined) return;
     const { Names, Generations } = this.#list;
     const volumes = await this.node.engine.volumes.list();
     const { missing, obsolete } = planMarkers(volumes, Generations);
-    const wanted = new Set(Names.filter((name) => !this.#released.has(name)));
+    const wanted = new Set(
+      [...Names, ...volumes.filter(isOfSavedFiles).map(({ Name }) => Name)].filter((name) => !this.#released.has(name)),
+    );
     // No prune removes a volume with options, and a mount would keep its device busy.
     const names = volumes
       .filter(isPlainVolume)

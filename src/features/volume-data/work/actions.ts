@@ -36,7 +36,11 @@ export const workActions: Readonly<Record<string, (context: WorkContext) => Prom
   forget: forgetSnapshots,
   snapshots: reportSnapshots,
   async restore(context) {
-    const { Volumes, Restore } = context.work;
+    const { Volumes, Restore, CopyID } = context.work;
+    if (Restore?.Repository === null) {
+      const directories = new Map(Volumes.map(({ Name }, at) => [Name, Restore.Sources[at]!]));
+      return context.files!.restore(Restore.SnapshotID, CopyID, directories);
+    }
     if (Restore?.RequiresEmptyDirectories)
       await context.machine.create(Volumes.filter(({ Alias }) => Alias?.Directory));
     await restoreSnapshot(context);

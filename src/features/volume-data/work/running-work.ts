@@ -11,7 +11,7 @@ const report_ms = 1_000;
 
 type Surroundings = Pick<
   WorkContext,
-  'machine' | 'host' | 'images' | 'volumes' | 'clock' | 'isCopiedByOthers' | 'secretsOf'
+  'machine' | 'files' | 'host' | 'images' | 'volumes' | 'clock' | 'isCopiedByOthers' | 'secretsOf'
 > & {
   send(report: VolumeWorkReport): void;
 };

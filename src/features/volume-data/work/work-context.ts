@@ -3,6 +3,7 @@ import type { VolumeOrder, VolumeWork, VolumeWorkStatus } from '../../../model/t
 import type { EngineVolumes } from '../../../worker/engine/engine.js';
 import type { ClusterImages } from '../../../worker/images/node-images.js';
 import type { NodeHost } from '../../../worker/tasks/node-feature.js';
+import type { FilesEngine } from '../container-files/file-saver.js';
 import type { VolumeMachine } from '../machine/volume-machine.js';
 
 /** What an action has to work with. */
@@ -10,6 +11,7 @@ export interface WorkContext {
   host?: NodeHost | undefined;
   images?: ClusterImages | undefined;
   machine: VolumeMachine;
+  files?: FilesEngine | undefined;
   volumes: EngineVolumes;
   clock: Clock;
   /** The newest order, and its work. */

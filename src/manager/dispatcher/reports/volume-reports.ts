@@ -8,6 +8,7 @@ import type { Change, Commit, Proposer, View } from '../../../store/view.js';
 import { isUnderWay } from '../../volumes/changes.js';
 import { hasRun } from '../../volumes/replica-data.js';
 import { applyVolumeReport } from '../../volumes/reported-volumes.js';
+import { followSavedFiles } from '../../volumes/saved-files.js';
 import { validateVolumeReport } from '../sessions/node-input.js';
 
 const operations_max = 500;
@@ -78,7 +79,9 @@ export class VolumeReports {
     const { store, proposer, clock, random } = this.options;
     const report = this.#reports.get(nodeID);
     if (report === undefined) return;
-    const operations = applyVolumeReport(store, nodeID, report, () => newID(random));
+    const { operations, rest } = followSavedFiles(store, nodeID, report, timestamp(clock));
+    if (operations.length > 0) this.#due.add(nodeID);
+    else operations.push(...applyVolumeReport(store, nodeID, rest, () => newID(random)));
     if (operations.length === 0) return;
     await proposer.propose({
       Operations: [{ Action: 'check', Kind: 'Node', ID: nodeID }, ...operations.slice(0, operations_max)],

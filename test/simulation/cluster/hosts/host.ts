@@ -3,6 +3,7 @@ import type { Logger } from 'winston';
 import { PathReporter } from '../../../../src/features/host-paths/path-reporter.js';
 import { LeaseKeeper } from '../../../../src/features/leases/node.js';
 import { DataCheck } from '../../../../src/features/releases/data-check/node.js';
+import { FileSaver } from '../../../../src/features/volume-data/container-files/file-saver.js';
 import { VolumeWorker } from '../../../../src/features/volume-data/node.js';
 import { VolumeProtection } from '../../../../src/features/volume-data/protection/volume-protection.js';
 import { type LeveledStateMachine, ManagerRuntime } from '../../../../src/manager/runtime/manager-runtime.js';
@@ -23,6 +24,7 @@ import type { View } from '../../../../src/store/view.js';
 import { NodeWorker } from '../../../../src/worker/node-worker.js';
 import type { NodeHost } from '../../../../src/worker/tasks/node-feature.js';
 import { SimulatedDisk } from '../../../helpers/raft/simulated-disk.js';
+import { SimulatedFiles } from '../../../helpers/worker/simulated-files.js';
 import type { Network } from '../../raft/network.js';
 import { processClock, type World } from '../../world.js';
 import type { Links } from '../network/links.js';
@@ -98,6 +100,7 @@ export class Host {
   disk = new SimulatedDisk();
   readonly engine: WatchedEngine;
   readonly volumes: VolumeDisk;
+  readonly files: SimulatedFiles;
   readonly watchdog: SimulatedWatchdog;
   /** How fast its clock goes. */
   rate = 1;
@@ -133,6 +136,7 @@ export class Host {
     const { world, founders } = ground;
     this.engine = new WatchedEngine(world, witness(this));
     this.volumes = new VolumeDisk(this.engine);
+    this.files = new SimulatedFiles(this.engine);
     this.watchdog = new SimulatedWatchdog(world, this);
     this.known = founders.map(({ nodeID: NodeID, address: Addr }) => ({ NodeID, Addr }));
     this.disk.faults.delay = () => world.sleep(this.diskDelay_ms * (0.5 + world.random.below(100) / 100));
@@ -298,7 +302,9 @@ export class Host {
           const backUpState: NodeHost['backUpState'] = () =>
             own.manager?.read().then((view) => Store.copyOf(view).snapshot());
           const machine = new SimulatedVolumeMachine(ground, this, alive);
-          return new VolumeWorker({ ...node, host: { backUpState } as NodeHost }, machine, protection);
+          const files = this.files.connect((name, remove) => protection.whileReleased(name, remove), alive);
+          const saver = new FileSaver(node, files, protection);
+          return new VolumeWorker({ ...node, host: { backUpState } as NodeHost }, machine, protection, saver);
         },
       },
       onTLSChange: () => () => {},
