@@ -84,6 +84,7 @@ describe("the Debian package over that of 0.5.0, with a rule for a container's p
     await unpack(old);
     await worker.shell('systemctl daemon-reload && systemctl restart shoal');
     await bothAreReady();
+    await eventually(async () => !(await cluster.containers()).includes(''), 'the worker runs its task again');
   });
 
   it('is installed once the advice is followed, and reaches the worker with its preinst', async () => {

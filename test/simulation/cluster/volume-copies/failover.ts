@@ -230,7 +230,8 @@ class FailoverScenario extends CopyingScenario {
   private async promoteFirstDatabase(): Promise<void> {
     const copy = this.copyOfFirstDatabase();
     this.happens('the owner promotes');
-    if (this.view.get('Node', this.home.nodeID)?.Status?.State === 'down') await this.confirmOff(this.home.nodeID);
+    const home = this.histories.current(this.volume)[0]?.home; // a volume that was removed has none
+    if (home && this.view.get('Node', home.nodeID)?.Status?.State === 'down') await this.confirmOff(home.nodeID);
     await this.awaitServing(await this.promote(copy));
   }
 
