@@ -98,6 +98,8 @@ export class LocalRestarter {
     if (!this.isEnabled) return 'local restarts are off';
     if (task.DesiredState !== 'running') return 'a manager has stopped it';
     if (!this.#runs.has(task.ID)) return 'it has not been running';
+    if (this.options.controllers.get(task.ID)?.hasLostVolumes)
+      return 'its container was removed, and a new one would lack its anonymous volumes';
     if (!this.#hasNamespaces(task)) return 'the task whose namespaces it shares is not running';
     if (factsOf(task.Status, 'interrupted')?.cause === 'namespace') return undefined; // managers also let it follow, whatever its policy
     const policy = taskRestartPolicy(task.Spec);

@@ -12,6 +12,7 @@ import { stopGracePeriod_ms } from '../../model/task/stop-grace-period.js';
 import { containerName } from '../../model/task/task-names.js';
 import { isLaterState } from '../../model/task/task-states.js';
 import type { Task } from '../../model/types.js';
+import { isGeneratedName } from '../../model/volume/storage.js';
 import { containerConfig } from '../container/container-config.js';
 import { endpointOptions } from '../container/engine-options.js';
 import { lackingHttpPorts, withoutHttpPorts } from '../container/http-ports.js';
@@ -52,6 +53,8 @@ export class TaskContainer {
   readonly warnings: string[] = [];
   /** The latest failure that has not failed the task. */
   toleratedFailure: string | undefined;
+  /** Whether its container has, or had, anonymous volumes that a new container would not get. */
+  hasOwnVolumes = false;
   /** As of the last `forwardPorts`. */
   forwarded: ForwardedPorts = new Map();
 
@@ -343,6 +346,7 @@ export class TaskContainer {
   private adopt(found: Container | undefined): Container | undefined {
     if (found === undefined || !this.#isOwn(found)) return undefined;
     this.id = found.id;
+    this.hasOwnVolumes ||= found.volumeNames?.some((name) => isAnonymousVolumeOf(this.task, name)) ?? false;
     if (found.id === this.task.ReusedContainerID) this.reusedAt ??= timestamp(this.context.clock);
     this.awaitsRestart &&= found.phase !== 'running';
     this.#isRestarted ||= this.awaitsRestart;
@@ -352,6 +356,9 @@ export class TaskContainer {
 
 const withMountsOf = ({ HostConfig: { Mounts } }: ContainerConfig, config: ContainerConfig): ContainerConfig =>
   Mounts ? { ...config, HostConfig: { ...config.HostConfig, Mounts } } : config;
+
+const isAnonymousVolumeOf = ({ KeptVolumes }: Task, name: string) =>
+  isGeneratedName(name) && !KeptVolumes?.Mounts.some(({ Source }) => Source === name);
 
 const isUnavailable = (error: unknown) => codeOf(error) === 'unavailable';
 

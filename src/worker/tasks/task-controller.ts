@@ -112,6 +112,11 @@ export class TaskController {
     return this.loop.isIdle && isFinal(this.status.State) && !isFinal(this.assigned.Status?.State ?? '');
   }
 
+  /** Whether its container is gone, and only managers can give a new one its anonymous volumes. */
+  get hasLostVolumes(): boolean {
+    return this.known === undefined && this.taskContainer.hasOwnVolumes;
+  }
+
   /** Whether the task has or had the container, or is to reuse it. */
   uses(containerID: string): boolean {
     return (this.taskContainer.id || this.task.ReusedContainerID) === containerID;

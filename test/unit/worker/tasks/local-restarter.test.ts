@@ -93,6 +93,16 @@ describe('a node without a manager', () => {
     assert.match(shown().Problems[0]!.Details, /--local-restarts off/);
   });
 
+  it('creates no container with empty anonymous volumes in place of one that was pruned, and says so', async () => {
+    engine.volumes.ofImages.set('web', ['/data']);
+    await run();
+    await crash(1, 1_000);
+    engine.prune();
+    await clock.advance(60_000);
+    assert.equal(engine.containers.size, 0);
+    assert.match(shown().Tasks[0]!.Details, /would lack its anonymous volumes/);
+  });
+
   it('leaves a job, whatever its desired state', async () => {
     await run({}, { JobIteration: { Index: 1 } });
     assert.equal(await crash(), false);
