@@ -76,14 +76,15 @@ export function anonymousOfUpdate({ before, after }: DataChange, old: Service, n
     .filter(isOfStoppedReplica)
     .flatMap((location) => {
       const [{ target }, { Contents }] = [parseAnonymousName(location.Volume)!, location];
-      const getsIt = ({ Spec }: Service) =>
+      const getsIt = (view: View, { Spec }: Service) =>
         hasOtherMountAt(Spec!.TaskTemplate, target)
-          ? hasNamedSuccessor(after, Spec!.TaskTemplate, location)
+          ? hasNamedSuccessor(view, Spec!.TaskTemplate, location)
           : !Contents || suitsImage(Contents, Spec!.TaskTemplate);
-      return getsIt(old) && !getsIt(next) ? { target, contents: Contents?.Kind } : [];
+      return getsIt(before, old) && !getsIt(after, next) ? { target, contents: Contents?.Kind } : [];
     });
-  const lost = [...tasks.flatMap((task) => lostAnonymousVolumes(after, next, task)), ...ofStopped.filter(mayHaveData)];
-  return lost.length > 0 && (isStopped(next) || replacesTasks(old, next.Spec!)) ? describeLost(next, lost) : [];
+  const ofTasks = tasks.flatMap((task) => lostAnonymousVolumes(after, next, task));
+  const endsTasks = ofTasks.length > 0 && (isStopped(next) || replacesTasks(old, next.Spec!));
+  return describeLost(next, [...(endsTasks ? ofTasks : []), ...ofStopped.filter(mayHaveData)]);
 }
 
 /** `moving`: the volumes that go along. */

@@ -22,9 +22,10 @@ export function hasNamedSuccessor(
     ({ Spec }) =>
       Spec?.Name !== ServiceName && namedMountsOf(Spec?.TaskTemplate).some(({ Source }) => Source === mount.Source),
   );
-  const isSharedWithReplica =
-    !mount.Source.includes('.Task.Slot') &&
+  const hasOtherReplicas =
+    (view.byName('Service', ServiceName)?.Spec?.Mode?.Replicated?.Replicas ?? 1) > 1 ||
     [...view.list('VolumeLocation')].some((other) => other.Volume === Volume && other.ID !== ID && other.IsKept);
+  const isSharedWithReplica = hasOtherReplicas && !mount.Source.includes('.Task.Slot');
   const name = volumeNamesByNode(view, mount.Source, { serviceName: ServiceName, slot: Slot })(NodeID);
   return !isSharedWithService && !isSharedWithReplica && [...view.volumesNamed(name)].every((one) => one.IsUnwritten);
 }
