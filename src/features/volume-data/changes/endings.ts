@@ -5,9 +5,11 @@ import { nodeOrRemoved } from '../../../manager/volumes/removed-nodes.js';
 import { currentData, volumeLocationID, writeLocation } from '../../../manager/volumes/replica-data.js';
 import { stacksNamedIn } from '../../../manager/volumes/shown-text.js';
 import { standbysOf } from '../../../manager/volumes/standby.js';
+import { volumeNamesByNode } from '../../../manager/volumes/task-volumes.js';
 import { trashExpiryOf } from '../../../model/trash.js';
 import type { OperationInit, VolumeChange, VolumeCopy, VolumeCopyInit } from '../../../model/types.js';
-import { volumeNamesOf } from '../../../model/volume/copies.js';
+import { isRemovedVolume, volumeNamesOf } from '../../../model/volume/copies.js';
+import { nameOfVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
 import { historiesOf, resetSuspicions } from '../backups/history.js';
 import { clearPartlyRestored, markPartlyRestored } from '../backups/partial-restores.js';
@@ -37,7 +39,7 @@ export function completeChange(view: View, change: VolumeChange, now: number): O
   // Like any other write, the restore of a path continues the history.
   if (inPlace && inPlace.Path !== '/')
     return [...operations, ...clearPartlyRestored(view, ToNodeID, volumeNamesOf(change), inPlace.Path)];
-  operations.push(...changeCopy(view, change, { IsDiscarded: true }), ...followWithStandbys(view, change));
+  operations.push(...changeCopy(view, change, { IsDiscarded: true }), ...followWithStandbys(view, change, now));
   const current = currentData(view);
   for (const use of change.Uses) {
     const replica = replicaOf(use);
@@ -49,7 +51,7 @@ export function completeChange(view: View, change: VolumeChange, now: number): O
       operations.push(writeLocation(view, { replica, source, nodeID: ToNodeID, isLocal: true, index }));
     }
   }
-  if (replacesData(change)) operations.push(...resetSuspicions(view, change));
+  if (replacesData(change)) operations.push(...resetSuspicions(view, change), ...returnToReplicas(view, change));
   const histories = arrivingHistories(view, change);
   for (const name of volumeNamesOf(change)) {
     const [old, moved] = [view.volumeOn(FromNodeID, name), view.volumeOn(ToNodeID, name)];
@@ -91,6 +93,25 @@ export function completeChange(view: View, change: VolumeChange, now: number): O
   return operations;
 }
 
+/**
+ * A removed volume goes back to the replicas that had it, also those without a task or a service: their next tasks run where it is, and changes that
+ * would leave it are refused. If replicas had volumes of that name on several nodes, each takes one when it is placed.
+ */
+function returnToReplicas(view: View, change: VolumeChange): OperationInit[] {
+  const { CopyID, ToNodeID: nodeID, Uses } = change;
+  if (Uses.length > 0 || !view.get('VolumeCopy', CopyID)?.Retired) return [];
+  const elsewhere = [
+    ...[...view.list('VolumeCopy')]
+      .filter((copy) => isRemovedVolume(copy) && !copy.IsDiscarded && copy.NodeID !== nodeID)
+      .flatMap(volumeNamesOf),
+    ...[...view.list('Volume')].filter((one) => !one.IsGivenUp && one.NodeID !== nodeID).map(nameOfVolume),
+  ];
+  const names = volumeNamesOf(change).filter((name) => !elsewhere.includes(name));
+  return [...currentData(view).values()]
+    .filter((data) => data.nodeID === '' && names.includes(volumeNamesByNode(view, data.source, data.replica)(nodeID)))
+    .map((data) => writeLocation(view, { ...data, nodeID }));
+}
+
 /** Its machine may join again as another node, with the outdated data. */
 function lostHostOf(view: View, { FromNodeID, IsSourceLost }: VolumeChange): Record<string, string> {
   const hostname = nodeOrRemoved(view, FromNodeID)?.Description?.Hostname;
@@ -109,7 +130,7 @@ function arrivingHistories(view: View, change: VolumeChange): Record<string, str
  * Standby copies stay useful until their volumes' new node has filled others. But one that is newer than the data which replaces theirs has writes
  * that nothing else may have, and its promotion would undo the change.
  */
-function followWithStandbys(view: View, change: VolumeChange): OperationInit[] {
+function followWithStandbys(view: View, change: VolumeChange, now: number): OperationInit[] {
   const standbys = new Set(volumeNamesOf(change).flatMap((name) => standbysOf(view, change.FromNodeID, name)));
   // Restored managers do not know of the rounds since their backup.
   const isUnconfirmed = volumeNamesOf(change).some((name) => view.volumeOn(change.FromNodeID, name)?.IsUnconfirmed);
@@ -117,12 +138,14 @@ function followWithStandbys(view: View, change: VolumeChange): OperationInit[] {
   // the loss of that round, and needs the other standbys.
   const isSourceLost = !isNodeUp(view, change.FromNodeID);
   const mayBeNewer = isUnconfirmed || (Boolean(change.Restore) && isSourceLost);
+  // A source that is up goes to the trash itself, with all that they have.
+  const ExpiresAt = isUnconfirmed || isSourceLost ? '' : trashExpiryOf(new Date(now).toISOString());
   return [...standbys]
     .filter(({ ID }) => ID !== change.CopyID)
     .map((copy) => {
       const isNewer = replacesData(change) && (mayBeNewer || !(Date.parse(copy.StateAt) <= Date.parse(change.StateAt)));
       const fields = isNewer
-        ? { Purpose: 'outdated' as const, HeirNodeID: change.ToNodeID }
+        ? { Purpose: 'outdated' as const, HeirNodeID: change.ToNodeID, ExpiresAt }
         : { SourceNodeID: change.ToNodeID };
       return updateIfUnchanged('VolumeCopy', { ...copy, ...fields });
     });

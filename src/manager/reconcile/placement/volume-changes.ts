@@ -3,6 +3,7 @@ import { isActive } from '../../../model/node/availability.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
 import { explained, reason } from '../../../model/reasons/reasons.js';
 import type { Mount, ServiceSpec, Task, TaskSpec, VolumeChange } from '../../../model/types.js';
+import { hasTemplate } from '../../../model/validate/check.js';
 import { directoryVolumeName } from '../../../model/volume/aliases.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { NodeExclusion, PlacementRequest } from '../../../scheduler/placement.js';
@@ -150,7 +151,10 @@ function closedNodesFor(view: View, closed: ClosedVolumes[], mounts: Mount[], re
     const nameOn = volumeNamesByNode(view, Source, replica);
     return closed.flatMap(({ nodeID, names, kind }) => {
       const volume = nameOn(nodeID ?? '');
-      return names.includes(volume) ? exclusionOf(view, nodeID, volume, kind) : [];
+      if (names.includes(volume)) return exclusionOf(view, nodeID, volume, kind);
+      // A template may give each node a name of its own.
+      const nodeIDs = nodeID === undefined && hasTemplate(Source) ? Array.from(view.list('Node'), ({ ID }) => ID) : [];
+      return nodeIDs.flatMap((id) => (names.includes(nameOn(id)) ? exclusionOf(view, id, nameOn(id), kind) : []));
     });
   });
 }
