@@ -16,6 +16,7 @@ import { type View, wholeView } from '../../../store/view.js';
 import { groupOfVolume } from '../changes/group.js';
 import { isOnReadyNode, mayBeTheLast } from '../changes/old-copies.js';
 import { volumeDataLabels } from '../labels.js';
+import { usersOfLeftover } from '../mounts/retire-volumes.js';
 import { isBeyondCancelling, wordsOf } from '../move-words.js';
 import { standbySettings } from '../standby/settings.js';
 import { cancelCommand } from './cancel-command.js';
@@ -53,6 +54,8 @@ export function discardObstacle(view: View, copy: VolumeCopy, isForced = false):
   }
   if (copy.Purpose === 'staged') return 'a backup reads this copy, and removes it when it ends';
   const names = volumeNamesOf(copy);
+  const [heir] = copy.Retired?.IsHeld ? usersOfLeftover(view, copy.NodeID, names[0]!) : [];
+  if (heir) return `the next task of ${heir.ServiceName} is about to start with it`;
   // Another replica may have a volume of the same name, which is no substitute.
   const isLost =
     copy.Purpose === 'standby'

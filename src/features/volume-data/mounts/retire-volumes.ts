@@ -3,9 +3,10 @@ import { isPaused, isUpdating } from '../../../manager/reconcile/policy.js';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { changesUnderWay, copyInPlaceOn, replicaOf } from '../../../manager/volumes/changes.js';
 import { hasOtherMountAt, tracksData } from '../../../manager/volumes/implicit-mounts.js';
-import { backupsOfVolume, mustNotStartEmpty } from '../../../manager/volumes/lost-data.js';
+import { backupsOfVolume, copiesOfVolume, mustNotStartEmpty } from '../../../manager/volumes/lost-data.js';
 import { hasRun, writeLocation } from '../../../manager/volumes/replica-data.js';
 import { contentsOfVolume } from '../../../manager/volumes/service-data.js';
+import { isStandby, lastStateOf, standbysIn } from '../../../manager/volumes/standby.js';
 import { volumePlacementOf } from '../../../model/service/local-volumes.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import { trashExpiryOf } from '../../../model/trash.js';
@@ -27,7 +28,7 @@ import { isReplaceable, isUnpinnedTarget, mountedKeptVolumes, suitsImage } from 
 import { nameOfVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
 import { mayRun } from '../changes/group.js';
-import { removeCopy } from '../changes/old-copies.js';
+import { isOnReadyNode, removeCopy } from '../changes/old-copies.js';
 import { removeWork, workIDOf } from '../changes/progress.js';
 import { mayLeaveBehind, stopBeforeLeaving } from './empty-volumes.js';
 import { MountIndex } from './mount-index.js';
@@ -64,7 +65,7 @@ export function retireVolumes(planning: MountPlan): OperationInit[] {
     const copy = newCopy(planning, volume, { ServiceName, IsHeld: !service, IsUnexpected });
     // The volume is written in either case, so that a simultaneous removal of it conflicts.
     return service
-      ? [copy, releaseLocation(view, location), giveUp(volume)]
+      ? [copy, releaseLocation(view, location), giveUp(volume), ...retireCopies(planning, IsUnexpected ? [] : [volume])]
       : [copy, updateIfUnchanged('Volume', volume)];
   });
 }
@@ -115,16 +116,24 @@ function endHold(index: MountIndex, copy: VolumeCopy, changing: ReadonlySet<stri
   // If its service is deployed again, it waits for a restore.
   if (backupsOfVolume(view, copy.NodeID, name).length > 0 && mustNotStartEmpty(view, volume))
     return [released, updateIfUnchanged('Volume', { ...volume, IsMissing: true })];
-  return [released, releaseLocation(view, location), giveUp(volume)];
+  const earlier = retireCopies({ view, now: Date.parse(copy.StateAt) }, [volume]);
+  return [released, releaseLocation(view, location), giveUp(volume), ...earlier];
 }
 
 /** The tasks that run with an anonymous volume that is not kept, or are about to. */
-function usersOfLeftover(view: View, nodeID: string, name: string): Task[] {
+export function usersOfLeftover(view: View, nodeID: string, name: string): Task[] {
   const reportedID = view.volumeOn(nodeID, name)?.Description?.Anonymous?.TaskID;
   return [...view.tasksOfNode(nodeID)]
     .filter(({ ID, KeptVolumes }) => ID === reportedID || KeptVolumes?.Mounts.some(({ Source }) => Source === name))
     .filter((task) => isDesiredUp(task) && mayRun(task) && view.get('Service', task.ServiceID));
 }
+
+/** Whether the task has written data to the anonymous volume that must outlast its container. */
+export const leavesDataIn = (view: View, task: Task, name: string): boolean =>
+  task.JobIteration === null &&
+  ['data', 'mixed'].includes(contentsOfVolume(view, task, name) ?? '') &&
+  volumePlacementOf(view.get('Service', task.ServiceID)?.Spec?.Labels ?? task.ServiceLabels) !== 'ignore' &&
+  writableMountsOf(view, task).some(({ kind, source }) => kind === 'anonymous' && source === name);
 
 /** Holds the data that an ended task has left in a volume that was not kept: that of a global service, or one that was written too late to notice. */
 export function retireLeftovers(planning: MountPlan): OperationInit[] {
@@ -141,18 +150,44 @@ export function retireLeftovers(planning: MountPlan): OperationInit[] {
   for (const volume of volumes) {
     const [name, mount] = [nameOfVolume(volume), volume.Description?.Anonymous];
     const task = mount && !aliased.has(name) && view.get('Task', mount.TaskID);
-    if (!task || task.JobIteration !== null) continue;
-    if (!['data', 'mixed'].includes(contentsOfVolume(view, task, name) ?? '') || index.isMountedByName(name)) continue;
+    if (!task || !leavesDataIn(view, task, name) || index.isMountedByName(name)) continue;
     if (held.has(name) || usersOfLeftover(view, volume.NodeID, name).length > 0) continue;
     const { ServiceName, CreatedIndex: TaskIndex } = task;
     const service = view.get('Service', task.ServiceID);
-    if (volumePlacementOf(service?.Spec?.Labels ?? task.ServiceLabels) === 'ignore') continue;
     if (service && tracksData(service) && latestTasksOf(view, service).get(task.Slot) === task) continue; // it may yet be kept
-    if (!writableMountsOf(view, task).some(({ kind, source }) => kind === 'anonymous' && source === name)) continue;
     const IsUnexpected = wouldKeep(service, mount.Target);
     return [newCopy(planning, volume, { ServiceName, TaskIndex, IsHeld: true, IsUnexpected })];
   }
   return [];
+}
+
+/** The standby copies and old copies of removed data would otherwise stay for ever, as the last ones. */
+export function retireCopies(
+  { view, now }: Pick<MountPlan, 'view' | 'now'>,
+  removed: readonly Volume[],
+): OperationInit[] {
+  const heirs = new Map<VolumeCopy, Volume>();
+  for (const volume of removed.filter(({ IsGivenUp }) => !IsGivenUp)) {
+    const [{ NodeID }, name] = [volume, nameOfVolume(volume)];
+    const standbys = standbysIn(view).filter((one) => one.SourceNodeID === NodeID && volumeNamesOf(one).includes(name));
+    for (const copy of [...copiesOfVolume(view, NodeID, name), ...standbys]) heirs.set(copy, volume);
+  }
+  return [...heirs].flatMap(([copy, heir]) => {
+    const stays = (one: Volume | undefined) => one !== undefined && !one.IsGivenUp && !removed.includes(one);
+    if (copy.Retired || volumeNamesOf(copy).some((name) => stays(view.volumeOn(heir.NodeID, name)))) return [];
+    const isHeirAtHand = !heir.IsMissing && isOnReadyNode(view, heir);
+    if (isStandby(copy) && isHeirAtHand) return updateIfUnchanged('VolumeCopy', { ...copy, IsDiscarded: true });
+    return updateIfUnchanged('VolumeCopy', {
+      ...copy,
+      Purpose: 'replaced',
+      SourceNodeID: '',
+      HeirNodeID: heir.NodeID,
+      StateAt: lastStateOf(copy),
+      MayBeNewer: undefined,
+      ExpiresAt: trashExpiryOf(new Date(now).toISOString()),
+      Retired: { ServiceName: heir.Owner?.ServiceName },
+    });
+  });
 }
 
 export const newCopy = (planning: MountPlan, volume: Volume, Retired: RetiredVolumeInit): OperationInit => ({

@@ -2,17 +2,14 @@ import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-
 import { changesUnderWay, copyInPlaceOn } from '../../../manager/volumes/changes.js';
 import { unrecordedProjectMountsOf } from '../../../manager/volumes/host-directories.js';
 import { hasOtherMountAt } from '../../../manager/volumes/implicit-mounts.js';
-import { copiesOfVolume } from '../../../manager/volumes/lost-data.js';
 import { currentData, type ReplicaData, volumeOfData, writeLocation } from '../../../manager/volumes/replica-data.js';
-import { isStandby, lastStateOf, standbysIn } from '../../../manager/volumes/standby.js';
 import { namedVolumesOf } from '../../../manager/volumes/task-volumes.js';
 import { removeVolume } from '../../../manager/volumes/volume-operations.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { previousLevel, supportedLevelOf } from '../../../model/feature-level.js';
 import { nodesSatisfying } from '../../../model/node/constraints.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
-import { trashExpiryOf } from '../../../model/trash.js';
-import type { OperationInit, Task, Volume, VolumeCopy } from '../../../model/types.js';
+import type { OperationInit, Task, Volume } from '../../../model/types.js';
 import { directoryVolumeName, isInStackDirectory, parseAnonymousName } from '../../../model/volume/aliases.js';
 import { copyLabel, keepsItsName, volumeNamesOf } from '../../../model/volume/copies.js';
 import { isPathWithin } from '../../../model/volume/directories.js';
@@ -21,9 +18,8 @@ import { projectPathOf } from '../../../model/volume/project-mounts.js';
 import { isPlainVolume, nameOfVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
 import { liveTasksOf, mayRun } from '../changes/group.js';
-import { isOnReadyNode } from '../changes/old-copies.js';
 import { MountIndex } from '../mounts/mount-index.js';
-import { giveUp, retiredCopyOf } from '../mounts/retire-volumes.js';
+import { giveUp, retireCopies, retiredCopyOf } from '../mounts/retire-volumes.js';
 import type { MountPlan } from '../mounts/track-mounts.js';
 import { wordsOf } from '../move-words.js';
 
@@ -119,30 +115,4 @@ export function planRemoval(
       operations.push(updateIfUnchanged('VolumeCopy', { ...known, ...copy, ID: known.ID }));
   }
   return { operations, copyIDs };
-}
-
-/** The standby copies and old copies of removed data would otherwise stay for ever, as the last ones. */
-function retireCopies({ view, now }: MountPlan, removed: readonly Volume[]): OperationInit[] {
-  const heirs = new Map<VolumeCopy, Volume>();
-  for (const volume of removed.filter(({ IsGivenUp }) => !IsGivenUp)) {
-    const [{ NodeID }, name] = [volume, nameOfVolume(volume)];
-    const standbys = standbysIn(view).filter((one) => one.SourceNodeID === NodeID && volumeNamesOf(one).includes(name));
-    for (const copy of [...copiesOfVolume(view, NodeID, name), ...standbys]) heirs.set(copy, volume);
-  }
-  return [...heirs].flatMap(([copy, heir]) => {
-    const stays = (one: Volume | undefined) => one !== undefined && !one.IsGivenUp && !removed.includes(one);
-    if (copy.Retired || volumeNamesOf(copy).some((name) => stays(view.volumeOn(heir.NodeID, name)))) return [];
-    const isHeirAtHand = !heir.IsMissing && isOnReadyNode(view, heir);
-    if (isStandby(copy) && isHeirAtHand) return updateIfUnchanged('VolumeCopy', { ...copy, IsDiscarded: true });
-    return updateIfUnchanged('VolumeCopy', {
-      ...copy,
-      Purpose: 'replaced',
-      SourceNodeID: '',
-      HeirNodeID: heir.NodeID,
-      StateAt: lastStateOf(copy),
-      MayBeNewer: undefined,
-      ExpiresAt: trashExpiryOf(new Date(now).toISOString()),
-      Retired: { ServiceName: heir.Owner?.ServiceName },
-    });
-  });
 }
