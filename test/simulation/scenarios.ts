@@ -14,6 +14,7 @@ import { containerFileStories } from './cluster/owner/container-file-stories.js'
 import { newVolumeStories } from './cluster/owner/new-volume-stories.js';
 import { simulateRecovery, simulateRecoveryWithTrash } from './cluster/owner/recovery.js';
 import { simulateOwner } from './cluster/owner/scenario.js';
+import { ownerStories } from './cluster/owner/stories.js';
 import { simulateProxies } from './cluster/proxies/scenario.js';
 import { probeStories } from './cluster/readiness/probe-stories.js';
 import { readinessStories } from './cluster/readiness/stories.js';
@@ -64,6 +65,7 @@ export const scenarios = {
   'volume-failover': inWorld(simulateVolumeFailover),
   'volume-backups': inWorld(simulateVolumeBackups),
   owner: inWorld(simulateOwner),
+  'owner-stories': (seed) => inWorld(simulateStories(ownerStories))(seed, {}),
   'owner-recovery': inWorld(simulateRecovery),
   'owner-trash': inWorld(simulateRecoveryWithTrash),
   'owner-takeover': inWorld(simulateComposeTakeover),

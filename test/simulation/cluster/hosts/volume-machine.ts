@@ -96,6 +96,8 @@ export class SimulatedVolumeMachine implements VolumeMachine {
       if (installed.hadData) disk.keep(formerCopyID, former);
       for (const volume of volumes) {
         if (disk.has(volume.Name)) disk.write(disk.engineName(volume.Name), undefined);
+        // The real machine has a new volume protected before it fills it.
+        else disk.protectedNames = [...disk.protectedNames, volume.Name];
         disk.create({ ...volume, Alias: undefined });
         disk.write(volume.Name, copy.contents.get(volume.Name));
       }

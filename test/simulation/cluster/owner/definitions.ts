@@ -4,6 +4,8 @@ import { checkoutSource } from '../../../../src/model/volume/project-mounts.js';
 
 export const stack = 'shop';
 export const image = 'db:1';
+/** A simulated program with these words ends at the stop signal, and its node finds that it has changed its data. */
+const command = ['trap', 'migrate'];
 /** The image has a VOLUME there. */
 export const dataPath = '/data';
 
@@ -18,6 +20,7 @@ export interface Definition {
   release: number;
   order: 'stop-first' | 'start-first';
   hasStandby: boolean;
+  isGlobal: boolean;
 }
 
 export const isInStack = (name: string): boolean => name.startsWith(`${stack}_`);
@@ -57,9 +60,9 @@ export function specOf(definition: Definition): ServiceSpec {
   return {
     Name,
     ...(isInStack(Name) && { Labels: { [stackLabel]: stack, ...labelsOf(definition) } }),
-    Mode: { Replicated: { Replicas } },
+    Mode: definition.isGlobal ? { Global: {} } : { Replicated: { Replicas } },
     UpdateConfig: { Parallelism: 1, Order },
-    TaskTemplate: { ContainerSpec: { Image: image, Env: [`RELEASE=${release}`], Mounts } },
+    TaskTemplate: { ContainerSpec: { Image: image, Args: command, Env: [`RELEASE=${release}`], Mounts } },
   };
 }
 
@@ -72,9 +75,14 @@ export function composeTextOf(definitions: readonly Definition[]): string {
     if (mount?.Type === 'volume') volumes[key] = { name: mount.Source };
     const service = {
       image,
+      command,
       environment: { RELEASE: release },
       volumes: mount ? [`${mount.Type === 'volume' ? key : mount.Source}:${dataPath}`] : [],
-      deploy: { replicas, labels: labelsOf(definition), update_config: { order } },
+      deploy: {
+        ...(definition.isGlobal ? { mode: 'global' } : { replicas }),
+        labels: labelsOf(definition),
+        update_config: { order },
+      },
     };
     return [key, service];
   });

@@ -1,3 +1,4 @@
+import { changesUnderWay } from '../../../../src/manager/volumes/changes.js';
 import { isDesiredUp } from '../../../../src/model/task/task-states.js';
 import type { View } from '../../../../src/store/view.js';
 
@@ -11,6 +12,7 @@ export function describeRecords(view: View | undefined, volume?: string): string
     ...(volume ? view.volumesNamed(volume) : []),
     ...view.list('VolumeLocation'),
     ...view.list('VolumeCopy'),
+    ...changesUnderWay(view),
     ...[...view.list('Task')].filter(isDesiredUp).map(({ NodeID, Status }) => [NodeID, Status?.State, Status?.Err]),
   ];
   return records.map((one) =>

@@ -8,6 +8,7 @@ import { taskOf } from '../hosts/engine.js';
 import type { Host } from '../hosts/host.js';
 import { contains, nameOf, type State } from './database.js';
 import { dataPath, image } from './definitions.js';
+import type { StoredState } from './recoverable-data.js';
 
 export interface Write extends State {
   readonly task: Task;
@@ -22,7 +23,7 @@ const replicaOf = ({ ServiceName, Slot, NodeID }: Task) => `${ServiceName}.${Slo
 
 interface Observer {
   tell(what: string): void;
-  onWrite(write: Write, host: Host): void;
+  onWrite(stored: StoredState, container: SimulatedContainer): void;
   /** Whether the owner has agreed that its replica goes on without it. */
   isGivenUp(write: Write): boolean;
 }
@@ -93,7 +94,7 @@ export class Programs {
     const writes = ++this.writes;
     const write = { database: parent?.database ?? `${replicaOf(task)}#${writes}`, writes, parent, task, volume };
     host.volumes.write(name, write);
-    this.#observer.onWrite(write, host);
+    this.#observer.onWrite({ state: write, host, volume: name }, container);
     this.#lastOfTask.set(task.ID, write);
     // A task that was replaced while its node was away writes on, but no longer for its replica.
     const replica = replicaOf(task);

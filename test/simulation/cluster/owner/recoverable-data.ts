@@ -4,7 +4,7 @@ import type { Host } from '../hosts/host.js';
 import type { Repository, StoredSnapshot } from '../hosts/repository.js';
 import { contains, nameOf, type State } from './database.js';
 
-/** A state of the database, and where it is: in a host's volume, in a copy there, in a snapshot, or else in the cluster's state. */
+/** A state of the database, and where it is: in a host's volume, in a copy there, in a snapshot, or else in a container or the cluster's state. */
 export interface StoredState {
   state: State;
   volume: string;
@@ -22,8 +22,8 @@ export const describeState = ({ state, host, copyID, snapshot }: StoredState) =>
  */
 export class RecoverableData {
   keepWithin_ms = 48 * 3_600_000;
-  /** The secrets, in use or in the trash. */
-  inCluster: StoredState[] = [];
+  /** What lies outside volumes. */
+  others: () => StoredState[] = () => [];
   private before: StoredState[] = [];
   private readonly discarded: ((stored: StoredState) => boolean)[] = [];
   private readonly accepted: State[] = [];
@@ -42,7 +42,7 @@ export class RecoverableData {
       ...[...host.volumes.copies].flatMap(([copyID, { contents }]) => statesIn(contents, { host, copyID })),
     ]);
     const saved = this.repository.snapshots.flatMap((snapshot) => statesIn(snapshot.contents, { snapshot }));
-    return [...onHosts, ...saved, ...this.inCluster];
+    return [...onHosts, ...saved, ...this.others()];
   }
 
   /** The owner agrees that these go, now or later. */

@@ -1,8 +1,10 @@
-import { trash_ms } from '../../../../src/model/trash.js';
-import type { Host } from '../hosts/host.js';
 import { contains, type State } from './database.js';
 import type { Write } from './programs.js';
 import type { RecoverableData, StoredState } from './recoverable-data.js';
+
+export const hour_ms = 3_600_000;
+/** As promised, whatever the product's constant says. */
+export const week_ms = 7 * 24 * hour_ms;
 
 /** What somebody has asked for. */
 export interface Removal {
@@ -34,7 +36,7 @@ export class Removals {
     const states = new Set(this.data.all().flatMap((one) => (!one.snapshot && removal.matches(one) ? one.state : [])));
     for (const state of states) this.#restored.delete(state);
     const covers = removal.covers ?? (({ task }: Write) => taskIDs.has(task.ID));
-    this.#asked.set(removal, { due_ms: this.now() + (removal.delay_ms ?? trash_ms), states, covers });
+    this.#asked.set(removal, { due_ms: this.now() + (removal.delay_ms ?? week_ms), states, covers });
     return removal;
   }
 
@@ -42,9 +44,9 @@ export class Removals {
     this.#asked.delete(removal);
   }
 
-  recordWrite(state: Write, host: Host): void {
+  recordWrite(stored: StoredState): void {
     for (const [removal, { states, covers }] of this.#asked)
-      if (covers(state) && removal.matches({ state, host, volume: state.volume })) states.add(state);
+      if (covers(stored.state as Write) && removal.matches(stored)) states.add(stored.state);
   }
 
   restore(state: State): void {
@@ -56,9 +58,8 @@ export class Removals {
     return this.#asked.get(removal)?.states.has(state) ?? false;
   }
 
-  /** Whether it is to be deleted some day. */
   isRemoved(state: State): boolean {
-    return this.#of(state).some(([, { due_ms }]) => Number.isFinite(due_ms));
+    return this.#of(state).length > 0;
   }
 
   isDue(state: State): boolean {

@@ -1,17 +1,14 @@
 import { Duplex } from 'node:stream';
 import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
 import { isUnderWay } from '../../../../src/manager/volumes/changes.js';
-import { ShoalError } from '../../../../src/model/errors.js';
 import { stackLabel } from '../../../../src/model/service/stack-label.js';
 import type { TrashEntry } from '../../../../src/model/types.js';
 import { directoryVolumeName } from '../../../../src/model/volume/aliases.js';
 import type { World } from '../../world.js';
-import { callApi } from '../features/api-calls.js';
-import { composeFile, SimulatedCommand } from '../features/command-line.js';
+import { composeFile } from '../features/command-line.js';
 import type { Host } from '../hosts/host.js';
 import {
   type Client,
-  type Connection,
   Dashboard,
   DockerClient,
   Dokploy,
@@ -22,35 +19,19 @@ import {
   stackToken,
 } from './clients.js';
 import { type Definition, isInStack, mountOf, type Storage, stack, storages } from './definitions.js';
-import { describeRecords } from './describe-records.js';
-import type { Removal } from './removals.js';
-import { hour_ms, isInVolume, WatchedCluster, writeIn } from './watched-cluster.js';
+import { hour_ms, type Removal } from './removals.js';
+import { isInVolume, WatchedCluster, writeIn } from './watched-cluster.js';
 
 const steps = 24;
 
 /** An owner with a stack and an application of Dokploy changes and removes them with every client, amid crashes and prunes, while days pass. */
 class OwnerScenario extends WatchedCluster {
-  /** The manager that the clients talk to. */
-  #gateway: Host | undefined;
-  readonly #connection: Connection = {
-    request: (method, path, body, headers) =>
-      this.complete(callApi(this.world, this.#gateway!, method, path, body, headers), 60_000).catch((error) => {
-        throw error instanceof ShoalError ? new Refusal(error.message) : error;
-      }),
-    shoal: async (line, fileText = '', token) => {
-      const { code, output } = await new SimulatedCommand(this.world, this.#gateway!, fileText, token).run(
-        line.split(' '),
-      );
-      if (code !== 0) throw new Refusal(output);
-      return output;
-    },
-  };
-  readonly #shoal = new ShoalClient(this.#connection);
-  readonly #commands = [this.#shoal, this.#shoal, new ShoalClient(this.#connection, stackToken)];
-  readonly #dokploy = new Dokploy(this.#connection);
+  readonly #shoal = new ShoalClient(this.connection);
+  readonly #commands = [this.#shoal, this.#shoal, new ShoalClient(this.connection, stackToken)];
+  readonly #dokploy = new Dokploy(this.connection);
   readonly #clients: Client[] = [
     ...this.#commands,
-    ...[DockerClient, DockerClient, Portainer, Dashboard].map((Kind) => new Kind(this.#connection)),
+    ...[DockerClient, DockerClient, Portainer, Dashboard].map((Kind) => new Kind(this.connection)),
   ];
   readonly #definitions = [`${stack}_db`, `${stack}_web`, 'app'].map((name) => this.#drawDefinition(name));
   /** By the ID of a stack's entry in the trash: the removal of its volumes. */
@@ -79,7 +60,7 @@ class OwnerScenario extends WatchedCluster {
 
   async run() {
     const { world } = this;
-    try {
+    await this.underInvariant(async () => {
       await this.#setUp();
       const actions = this.#actions.flatMap(([weight, action]) => Array<typeof action>(weight).fill(action));
       for (let step = 0; step < steps; step++) {
@@ -87,23 +68,27 @@ class OwnerScenario extends WatchedCluster {
         this.programs.writeAll();
         if (world.oneIn(6)) world.after(world.between(0, 500), () => this.#disturb());
         await this.oneOf(actions)();
-        this.#gateway = undefined;
+        this.gateway = undefined;
         await this.pass(world.between(500, this.oneOf([1_000, 4_000, 12_000])));
         if (world.oneIn(4)) this.#prune();
       }
-      await this.passWeek();
-    } catch (error) {
-      if (error instanceof Error)
-        error.message += `\n${[...this.diary, ...describeRecords(this.cluster.checks.latest())].join('\n')}`;
-      throw error;
-    }
+    });
     return { trace: this.cluster.trace.digest(), ...this.counts, snapshots: this.repository.made.length };
   }
 
   #drawDefinition(name: string): Definition {
     const order = this.oneOf(['stop-first', 'start-first'] as const);
-    const hasStandby = isInStack(name) && this.world.oneIn(8);
-    return { name, storage: this.#drawStorage(name), replicas: this.oneOf([1, 1, 2]), release: 0, order, hasStandby };
+    const isGlobal = this.world.oneIn(8);
+    const hasStandby = isInStack(name) && !isGlobal && this.world.oneIn(8);
+    return {
+      name,
+      storage: this.#drawStorage(name),
+      replicas: this.oneOf([1, 1, 2]),
+      release: 0,
+      order,
+      hasStandby,
+      isGlobal,
+    };
   }
 
   #drawStorage(name: string): Storage {
@@ -141,14 +126,14 @@ class OwnerScenario extends WatchedCluster {
     const { cluster, outages } = this;
     const usable = () => cluster.managers.filter((one) => one.manager && !outages.has(one));
     await this.until('a manager leads', () => usable().includes(cluster.leader!));
-    this.#gateway = this.oneOf(usable());
+    this.gateway = this.oneOf(usable());
   }
 
   /** In the middle of a command. */
   #disturb(): void {
     const host = this.oneOf(this.cluster.hosts);
     if (this.world.oneIn(3)) this.#crashContainer();
-    else if (host !== this.#gateway) this.outages.begin(host);
+    else if (host !== this.gateway) this.outages.begin(host);
   }
 
   #crashContainer(): void {
@@ -161,7 +146,11 @@ class OwnerScenario extends WatchedCluster {
 
   #prune(): void {
     this.tell('all machines that are on are pruned');
-    for (const host of this.cluster.hosts) if (this.outages.isEngineUp(host)) host.volumes.prune();
+    this.data.check();
+    for (const host of this.cluster.hosts.filter((one) => this.outages.isEngineUp(one))) {
+      this.ownFiles.recordPrune(host);
+      host.volumes.prune();
+    }
     this.data.check();
   }
 
@@ -291,7 +280,7 @@ class OwnerScenario extends WatchedCluster {
 
   /** Those of the client's stack, if it has a token. */
   async #entriesFor({ token }: ShoalClient): Promise<TrashEntry[]> {
-    const list = await this.#connection.request('GET', '/shoal/trash').catch(() => ({}));
+    const list = await this.connection.request('GET', '/shoal/trash').catch(() => ({}));
     const { Entries = [] } = list as { Entries?: TrashEntry[] };
     await this.#connect();
     return Entries.filter(({ Stack }) => !token || Stack === stack);
@@ -299,7 +288,8 @@ class OwnerScenario extends WatchedCluster {
 
   async #restore(): Promise<void> {
     const client = this.oneOf(this.#commands);
-    const entry = this.world.pick(await this.#entriesFor(client));
+    // Simulated volumes have no directories into which the files of a container could go.
+    const entry = this.world.pick((await this.#entriesFor(client)).filter(({ Kind }) => Kind !== 'container'));
     if (entry === undefined) return;
     const restore = () => this.#run(client, `trash restore ${entry.ID}`);
     this.tell(`${entry.ID} is the ${entry.Kind} ${entry.Name}`);
@@ -344,8 +334,8 @@ class OwnerScenario extends WatchedCluster {
   }
 }
 
-const describe = ({ name, replicas, storage, order, hasStandby }: Definition) =>
-  `${name} (${replicas} on ${storage}, ${order}${hasStandby ? ', standby' : ''})`;
+const describe = ({ name, replicas, storage, order, hasStandby, isGlobal }: Definition) =>
+  `${name} (${isGlobal ? 'global' : replicas} on ${storage}, ${order}${hasStandby ? ', standby' : ''})`;
 
 /** The part of an engine's API with which a manager asks whether it has a volume. */
 function connectEngine({ engine }: Host): Duplex {

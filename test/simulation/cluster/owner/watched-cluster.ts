@@ -1,27 +1,32 @@
 import assert from 'node:assert/strict';
 import { isUnderWay } from '../../../../src/manager/volumes/changes.js';
-import { trash_ms } from '../../../../src/model/trash.js';
+import { ShoalError } from '../../../../src/model/errors.js';
 import type { Secret, Service, Task, TrashEntry, VolumeChange, VolumeList } from '../../../../src/model/types.js';
 import { isDirectoryName } from '../../../../src/model/volume/aliases.js';
 import { copyLabel, volumeNamesOf } from '../../../../src/model/volume/copies.js';
 import type { Commit, View } from '../../../../src/store/view.js';
 import type { World } from '../../world.js';
+import { callApi } from '../features/api-calls.js';
+import { SimulatedCommand } from '../features/command-line.js';
+import type { Host } from '../hosts/host.js';
 import { Repository } from '../hosts/repository.js';
 import { DataScenario } from '../volume-moves/data-scenario.js';
+import { type Connection, Refusal } from './clients.js';
 import { contains, type State } from './database.js';
+import { describeRecords } from './describe-records.js';
 import { Outages } from './outages.js';
+import { OwnFiles } from './own-files.js';
 import { Programs, sourceIn, type Write } from './programs.js';
 import { describeState, RecoverableData, type StoredState } from './recoverable-data.js';
-import { type Removal, Removals } from './removals.js';
+import { hour_ms, type Removal, Removals, week_ms } from './removals.js';
 
-export const hour_ms = 3_600_000;
-
-/** Undefined for a secret. */
+/** Undefined for a secret, and for a container's own files. */
 export const writeIn = ({ state }: StoredState): Write | undefined => ('task' in state ? (state as Write) : undefined);
 
 /** Whether it lies in a volume or directory with one of these names, and not in a copy. */
 export const isInVolume = (stored: StoredState, names: readonly string[]): boolean =>
-  Boolean(stored.host && !stored.copyID) && (names.includes(stored.volume) || names.includes(writeIn(stored)!.volume));
+  Boolean(stored.host && !stored.copyID) &&
+  (names.includes(stored.volume) || names.includes(writeIn(stored)?.volume ?? ''));
 
 /**
  * A cluster under one invariant: whatever was written is in use, in the trash or in a backup, until seven days after somebody asked for its removal.
@@ -32,15 +37,38 @@ export abstract class WatchedCluster extends DataScenario {
   protected readonly data = new RecoverableData(this.cluster, this.repository, this.now);
   protected readonly programs: Programs = new Programs(this.cluster, {
     tell: (what) => this.tell(what),
-    onWrite: (write, host) => this.removals.recordWrite(write, host),
-    isGivenUp: (write) => this.removals.isGivenUp(write),
+    onWrite: (stored, container) => {
+      this.removals.recordWrite(stored);
+      if (this.#writesOwnFiles) this.ownFiles.write(container);
+    },
+    isGivenUp: (write) =>
+      this.removals.isGivenUp(write) || this.#left.has(`${write.task.ServiceName} ${sourceIn(write.task.Spec)}`),
   });
   protected readonly removals = new Removals(this.data, this.programs.tasks, this.now);
+  protected readonly ownFiles: OwnFiles = new OwnFiles(this.cluster.hosts, this.programs.tasks, this.now);
   protected readonly outages = new Outages(this.cluster, (what) => this.tell(what));
   protected readonly counts: Record<string, number> = {};
   protected readonly diary: string[] = [];
+  /** The manager that the clients talk to. */
+  protected gateway: Host | undefined;
+  protected readonly connection: Connection = {
+    request: (method, path, body, headers) =>
+      this.complete(callApi(this.world, this.gateway!, method, path, body, headers), 60_000).catch((error) => {
+        throw error instanceof ShoalError ? new Refusal(error.message) : error;
+      }),
+    shoal: async (line, fileText = '', token) => {
+      const { code, output } = await new SimulatedCommand(this.world, this.gateway!, fileText, token).run(
+        line.split(' '),
+      );
+      if (code !== 0) throw new Refusal(output);
+      return output;
+    },
+  };
   /** The refusal whose losses the current request accepts. */
   protected acceptedRefusal = '';
+  readonly #writesOwnFiles = this.world.oneIn(2);
+  /** In use or in the trash. */
+  #storedSecrets: StoredState[] = [];
   readonly #secrets = new Map<string, State>();
   /** By service and source: whether the owner has agreed that the service leaves that data. */
   readonly #left = new Set<string>();
@@ -52,7 +80,21 @@ export abstract class WatchedCluster extends DataScenario {
   constructor(world: World, managers: number) {
     super(world, { managers, workers: managers === 1 ? 2 : 1 });
     for (const host of this.cluster.hosts) host.volumes.repository = this.repository;
+    this.data.others = () => [...this.#storedSecrets, ...this.ownFiles.all()];
+    this.data.discard(({ state }) => this.ownFiles.mayGo(state));
     this.cluster.onCommit = (commit, view) => this.#committed(commit, view);
+  }
+
+  /** A week passes after the owner's last action. */
+  protected async underInvariant(act: () => Promise<void>): Promise<void> {
+    try {
+      await act();
+      await this.#passWeek();
+    } catch (error) {
+      if (error instanceof Error)
+        error.message += `\n${[...this.diary, ...describeRecords(this.cluster.checks.latest())].join('\n')}`;
+      throw error;
+    }
   }
 
   protected override tell(what: string): void {
@@ -72,12 +114,12 @@ export abstract class WatchedCluster extends DataScenario {
   #committed({ changes, origin }: Commit, view: View): void {
     for (const { kind, id, before, after } of changes) {
       if (kind === 'Task' && after) this.programs.tasks.set(id, after as Task);
-      if (kind === 'VolumeChange' && after) this.#followRestore(after as VolumeChange, before as VolumeChange);
+      if (kind === 'VolumeChange' && after) this.#followRestore(view, after as VolumeChange, before as VolumeChange);
       if (kind === 'Service') this.#followService(before as Service, after as Service, origin === 'api');
       if (kind === 'Secret' && origin === 'api') this.#followSecret((after ?? before) as Secret, after !== undefined);
     }
     const secrets = [...view.list('Secret'), ...Array.from(view.list('TrashedObject'), ({ Secret }) => Secret ?? [])];
-    this.data.inCluster = secrets.flat().map(({ ID, Spec }) => ({ state: this.#secrets.get(ID)!, volume: Spec!.Name }));
+    this.#storedSecrets = secrets.flat().map(({ ID, Spec }) => ({ state: this.#secrets.get(ID)!, volume: Spec!.Name }));
     // The rule for all simulations knows no trash.
     for (const { Volume, NodeID } of view.list('VolumeLocation'))
       if (!NodeID) this.cluster.checks.volumes.giveUp(Volume);
@@ -93,26 +135,26 @@ export abstract class WatchedCluster extends DataScenario {
   /** Anonymous volumes are removed with their service or their mount. Other data only leaves use, and stays. */
   #followService(before: Service | undefined, after: Service | undefined, isAsked: boolean): void {
     const { Name } = (after ?? before)!.Spec!;
-    const [from, to] = [before, after].map((one) => one && sourceIn(one.Spec!.TaskTemplate));
-    const isFrom = (source: string) => (stored: StoredState) => {
+    const to = after && sourceIn(after.Spec!.TaskTemplate);
+    const isAnonymous = (stored: StoredState) => {
       const { task } = writeIn(stored) ?? {};
-      return !stored.copyID && task?.ServiceName === Name && sourceIn(task.Spec) === source;
+      return !stored.copyID && task?.ServiceName === Name && sourceIn(task.Spec) === '';
     };
     this.#left.delete(`${Name} ${to}`);
-    if (!isAsked || from === to) return;
-    if (after === undefined) return void this.removals.ask({ matches: isFrom(''), awaitsService: true });
+    if (!isAsked) return;
+    // Only tasks of the same spec get the anonymous volumes of a global service.
+    const isGlobal = Boolean((after ?? before)!.Spec!.Mode?.Global);
+    if (after === undefined || (isGlobal && this.acceptedRefusal.includes(Name)))
+      this.removals.ask({ matches: isAnonymous, awaitsService: !isGlobal });
+    if (after === undefined) return;
     if (before !== undefined && !this.acceptedRefusal.includes(Name)) return;
     const tasks = [...this.programs.tasks.values()].filter(({ ServiceName }) => ServiceName === Name);
-    for (const source of new Set(tasks.map(({ Spec }) => sourceIn(Spec)))) {
-      if (source === to) continue;
-      this.#left.add(`${Name} ${source}`);
-      const covers = () => this.#left.has(`${Name} ${source}`);
-      this.removals.ask({ matches: isFrom(source), covers, ...(source && { delay_ms: Number.POSITIVE_INFINITY }) });
-    }
+    for (const { Spec } of tasks) if (sourceIn(Spec) !== to) this.#left.add(`${Name} ${sourceIn(Spec)}`);
+    if (to !== '') this.removals.ask({ matches: isAnonymous, covers: () => this.#left.has(`${Name} `) });
   }
 
   /** Whoever restores a volume asks for the removal of the one that it replaces. */
-  #followRestore(change: VolumeChange, before: VolumeChange | undefined): void {
+  #followRestore(view: View, change: VolumeChange, before: VolumeChange | undefined): void {
     const { ID, Kind, CopyID, FromNodeID, ToNodeID, Phase } = change;
     if (Kind === 'move') return;
     const restored = this.#restores.getOrInsertComputed(ID, () =>
@@ -136,6 +178,9 @@ export abstract class WatchedCluster extends DataScenario {
     for (const write of restored) {
       this.removals.restore(write);
       this.programs.returnTo(write);
+      // Like any anonymous volume without a service, it waits seven days for one.
+      if (sourceIn(write.task.Spec) === '' && !view.byName('Service', write.task.ServiceName))
+        this.removals.ask({ matches: ({ state }) => state === write, awaitsService: true });
     }
   }
 
@@ -157,15 +202,16 @@ export abstract class WatchedCluster extends DataScenario {
     this.data.check();
     this.tell(`${time_ms / hour_ms} hours pass`);
     this.world.skipped_ms += time_ms;
+    this.data.check();
     await this.pass(35_000);
   }
 
   /** With all nodes back: the trash keeps what it has until the last hour, and has freed the space two hours later. */
-  protected async passWeek(): Promise<void> {
+  async #passWeek(): Promise<void> {
     await this.#recover();
-    await this.#checkListed();
-    await this.skip(trash_ms - hour_ms);
-    const entries = await this.#checkListed();
+    const earlier = new Set((await this.#checkListed()).map(({ ID }) => ID));
+    await this.skip(week_ms - hour_ms);
+    const entries = (await this.#checkListed()).filter(({ ID }) => earlier.has(ID));
     const due = entries.flatMap((entry) => {
       const contents = this.data.all().filter(this.contentsOf(entry));
       const isAsked = contents.length > 0 && contents.every(({ state }) => this.removals.isRemoved(state));
@@ -207,6 +253,7 @@ export abstract class WatchedCluster extends DataScenario {
     const { Volumes = [] } = (await this.call('GET', '/shoal/volumes')) as VolumeList;
     const isListed = (one: StoredState) =>
       inTrash.some((has) => has(one)) ||
+      this.ownFiles.isInUse(one) ||
       (one.host === undefined
         ? Boolean(one.snapshot || this.view.byName('Secret', one.volume))
         : !one.copyID &&
@@ -218,7 +265,9 @@ export abstract class WatchedCluster extends DataScenario {
     const listed = all.filter(isListed);
     for (const one of all)
       assert.ok(
-        listed.some(({ state }) => contains(state, one.state)) || this.removals.isDue(one.state),
+        listed.some(({ state }) => contains(state, one.state)) ||
+          this.removals.isDue(one.state) ||
+          this.ownFiles.mayGo(one.state),
         `${describeState(one)} (${one.volume}) is neither in use, nor in the trash, nor in a backup`,
       );
     return entries;
