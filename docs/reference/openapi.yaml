@@ -9546,7 +9546,12 @@ components:
           $ref: "#/components/schemas/BackupRunInfo"
         Warnings:
           type: array
-          description: the writable mounts that it leaves out
+          description: the settings that have no effect, and what a backup without labels leaves out
+          items:
+            type: string
+        Defects:
+          type: array
+          description: "why it is no success, even with a good snapshot: data of its service is in no backup, or shares the repository's disk"
           items:
             type: string
         CheckedAt:
@@ -9563,7 +9568,7 @@ components:
           type: object
           additionalProperties:
             type: string
-          description: of project directories, by volume name
+          description: of directories that no label lists, by volume name
       required:
         - ID
         - Volumes
@@ -9580,7 +9585,12 @@ components:
             $ref: "#/components/schemas/VolumeBackupInfo"
         Warnings:
           type: array
-          description: the mounts that a backup of the whole cluster leaves out
+          description: the settings that have no effect
+          items:
+            type: string
+        Defects:
+          type: array
+          description: why the cluster's backups are no success, even if each has a good snapshot
           items:
             type: string
       required:

@@ -160,7 +160,7 @@ describe('a cluster with one backup setting', function () {
       `stack deploy -d -c ${at('shop.yml')} shop`,
       `${create} cache --volume-backup off --mount source=cache,target=/data shoal/web:1`,
       `${create} dumped --volume-backup cluster --volume-backup-command "echo rows" --mount source=dumped,target=/data shoal/web:1`,
-      `${create} uploads --mount type=bind,source=/srv/uploads,target=/data shoal/web:1`,
+      `${create} uploads --volume-backup-exclude /data --mount type=bind,source=/srv/uploads,target=/data shoal/web:1`,
       `${create} built built-here:1`,
     ])
       await type(node(1), line);
@@ -246,7 +246,7 @@ describe('a cluster with one backup setting', function () {
     assert.match(stderr, /shop_db waits for shop_data/, stdout + stderr);
     assert.match(stderr, /the directory \/srv\/notes has data/);
     await sh(node(4), 'mv /srv/notes /srv/notes.old');
-    for (const line of stderr.match(/(?<=shoal )volume rm --node .*/g)!) {
+    for (const line of stderr.match(/(?<=shoal )volume rm --node \S+ \w+/g)!) {
       // The restored manager knows the volume only after its node's first report.
       await eventually(async () => ((await shoal(node(4), ...splitWords(line))).code === 0 ? undefined : line));
     }

@@ -102,7 +102,8 @@ describe("a project's directories and images, with real engines and restic", fun
     await create('blog_db', live, './db');
     await shows('volume ls --no-size', /\/home\/me\/blog\/db /);
     const repository = `--repository ${live}/old/restic --password-secret password`;
-    assert.match(await run(`volume backup ${repository} ./db`), /Backed up \/home\/me\/blog\/db: snapshot \w+, 4 ?B/);
+    const { stdout, stderr } = await shoal(node(1), ...splitWords(`volume backup ${repository} ./db`));
+    assert.match(stdout + stderr, /Backed up \/home\/me\/blog\/db: snapshot \w+, 4 ?B.*on the same disk/s);
     await onHost(2, `echo wrong | tee ${live}/rows ${live}/old/rows ${live}/old/more`);
     await run(`volume restore --force ${repository} ./db`);
     assert.equal(await inTask('blog_db', 2, 'cat /data/rows /data/old/rows; ls /data/old'), '1\n1\nrestic\nrows');
@@ -142,7 +143,7 @@ describe("a project's directories and images, with real engines and restic", fun
     await run('stack rm notes');
   });
 
-  it('names a data file that backups leave out, with a command that saves it', async () => {
+  it('names a data file that backups leave out', async () => {
     await onHost(2, `printf 'rows\\0' >/opt/linked; ln -s /opt/linked ${live}.sqlite`);
     await create('wiki_db', `${live}.sqlite`, './db.sqlite');
     await inTask('wiki_db', 2, 'true');
@@ -150,9 +151,7 @@ describe("a project's directories and images, with real engines and restic", fun
       `service update -d --volume-backup manual --volume-backup-repository ${at('wiki')} --volume-backup-password password wiki_db`,
     );
     const { stdout } = await shoal(node(1), 'status');
-    const [, command] =
-      /wiki_db is not backed up.*single file.*[$] (shoal cp [^\n]*)/s.exec(stdout) ?? assert.fail(stdout);
-    assert.match(await onHost(1, `cd /opt; ${command}; cat wiki_db-data`), /^rows/);
+    assert.match(stdout, /backup of wiki_db is incomplete.*symbolic link/s);
     await run('stack rm wiki');
   });
 

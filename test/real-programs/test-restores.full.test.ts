@@ -35,7 +35,7 @@ describe("a test restore from the cluster's repository on S3", function () {
     });
     const mounts = `--mount source=data,target=/data --mount target=/anonymous ${binds.join(' ')}`;
     await run(
-      `service create -d --name app -e SLOT={{.Task.Slot}} ${mounts} --label shoal.volume.directories=${servers.at('bound')} shoal/web:1`,
+      `service create -d --name app -e SLOT={{.Task.Slot}} ${mounts} --volume-backup-exclude /unsaved --label shoal.volume.directories=${servers.at('bound')} shoal/web:1`,
     );
     await converged(host(), 'app', 1);
     await inTask(`for file in ${files}; do echo $file >$file; done`);

@@ -109,10 +109,14 @@ describe('anonymous volumes and host directories, with real engines and restic',
     assert.equal(await read(), 'new new new new');
     await onHost(2, `umount ${uploads}/.disk`);
 
-    const [undo] = /volume promote .*/.exec(await run('volume restore --force app'))!;
+    const [undo] = /trash restore .*/.exec(await run('volume restore --force app'))!;
     assert.equal(await read(), 'old old old old');
     await run(undo);
-    assert.equal(await read(), 'new new new new');
+    // The command does not wait for the task to be replaced.
+    await eventually(async () => {
+      const found = await read().catch(String);
+      return found === 'new new new new' ? undefined : found;
+    });
   });
 
   it('a task waits while its directory is empty, until the data is back, restored or given up', async () => {

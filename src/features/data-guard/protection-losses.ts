@@ -80,7 +80,8 @@ function droppedData({ before, after }: DataChange, old: Service, next: Service)
   // Without replicas, all of their volumes are backed up.
   const replicas = Mode?.Replicated?.Replicas || Number.POSITIVE_INFINITY;
   const isScaledDown =
-    replicas < (old.Spec?.Mode?.Replicated?.Replicas ?? 0) && backupsOf(before, old).length > replicas;
+    replicas < (old.Spec?.Mode?.Replicated?.Replicas ?? 0) &&
+    new Set(backupsOf(before, old).map(({ Slot }) => Slot)).size > replicas;
   return [
     ...volumesOf(before, old)
       .filter((one) => !volumes.includes(one))

@@ -19,9 +19,11 @@ export function storeReport(
   mounted: Iterable<string>,
 ): OperationInit[] {
   const [node, stored] = [view.get('Node', ID), view.get('NodePaths', ID)];
-  // A text file that was moved or restored to this node does not look like data.
-  const hasArrived = ({ Path, Kind }: (typeof report)[number]) =>
-    Kind === 'file' && view.volumeOn(ID, directoryVolumeName(Path))?.Description?.Alias?.IsFile;
+  // A project's data file that was moved or restored to this node does not look like data.
+  const hasArrived = ({ Path, Kind }: (typeof report)[number]) => {
+    const alias = view.volumeOn(ID, directoryVolumeName(Path))?.Description?.Alias;
+    return Kind === 'file' && alias?.IsFile && alias.ProjectPath;
+  };
   const found = new Map(
     report.map((one) => [one.Path, hasArrived(one) ? { ...one, Kind: 'data-file' as const } : one]),
   );

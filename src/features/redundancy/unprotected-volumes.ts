@@ -50,7 +50,9 @@ export function unprotectedVolumes(
 /** As `NODE/NAME`. A backup that was made once, by hand, protects nothing that is written now. */
 export function savedVolumes(view: View): Set<string> {
   const copies = standbysIn(view).filter((copy) => isComplete(copy) && copy.NodeID !== copy.SourceNodeID);
-  const backups = [...view.list('VolumeBackup')].filter(({ Location, LastGood }) => Location !== '' && LastGood);
+  const backups = [...view.list('VolumeBackup')].filter(
+    ({ Location, LastGood }) => Location !== '' && LastGood && !LastGood.IsOnOwnDisk,
+  );
   return new Set([
     ...copies.flatMap((copy) => volumeNamesOf(copy).map((name) => `${copy.SourceNodeID}/${name}`)),
     ...backups.flatMap(({ NodeID, Volumes }) => Volumes.map((name) => `${NodeID}/${name}`)),
@@ -70,7 +72,7 @@ function volumeNameOf(task: Task, mount: WritableMount): string {
 function advise(view: View, service: Service, mounts: readonly WritableMount[], hasSpareNode: boolean) {
   const help = 'in "shoal service update --help"';
   if (service.Spec?.Mode?.Global)
-    return { Remedy: `Named volumes of a global service can be backed up: see --volume-backup ${help}.` };
+    return { Remedy: `The data of a global service can be backed up: see --volume-backup ${help}.` };
   if (!tracksData(service))
     return { Remedy: 'Copies and backups need a replicated service without --volume-placement ignore.' };
   if (mounts.every(({ kind }) => kind === 'directory'))

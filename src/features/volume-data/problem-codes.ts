@@ -94,10 +94,15 @@ declare module '../../model/status/problem-codes.js' {
      */
     'volume-backup-suspect': 'problem';
     /**
-     * The cluster's backups or a dump command leave out some or all of a service's data, such as a bind mount.
-     * @fix Include the data with the suggested command, or set the suggested label if it needs no backup.
+     * Backups lack data of a service that you have not excluded, such as a directory of the system.
+     * @fix Keep the data in a named volume, or exclude it with the suggested command.
      */
     'volume-backup-missing': 'problem';
+    /**
+     * A directory repository is on the same disk as data that it backs up, so both would be lost together.
+     * @fix Use a repository on S3, on SFTP or on another disk.
+     */
+    'backup-on-same-disk': 'problem';
     /**
      * A service lost its backup settings in the last 7 days. Its backup age metric remains for that long.
      * @fix Set the backup labels again. If the change was intended, set `shoal.volume.backup=off`.

@@ -9,7 +9,6 @@ import { backupLabels } from './backups/labels.js';
 import { backupLabelsOf } from './backups/settings.js';
 import { shellWarnings } from './backups/shell-syntax.js';
 import { replicaName } from './changes/group.js';
-import { dumpWarnings, leftOutOfSpec } from './mounts/left-out.js';
 import { requireSeparateDirectories, writableRepositoryWarnings } from './mounts/separate-directories.js';
 import { wordsOf } from './move-words.js';
 
@@ -19,13 +18,7 @@ export const volumeDataRules: ServiceRules = {
   specWarnings(spec, view) {
     const ofRepositories = writableRepositoryWarnings(view, spec);
     if (backupLabelsOf(view, spec) === undefined) return ofRepositories;
-    const command = spec.Labels[backupLabels.command.name];
-    return [
-      ...ofRepositories,
-      ...leftOutOfSpec(view, 'the backup', spec),
-      ...(command ? dumpWarnings(view, spec) : []),
-      ...shellWarnings(command),
-    ];
+    return [...ofRepositories, ...shellWarnings(spec.Labels[backupLabels.command.name])];
   },
   shownTask(task, view) {
     if (task.Status === null || isFinal(task.Status.State)) return task;

@@ -1,4 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { packageRoot } from '../../model/package-root.js';
 
@@ -59,5 +60,6 @@ export function daemonCommand(options: HostDaemonOptions, extraFlags: readonly s
     ...extraFlags,
   ]);
   // A lab asks no public authority for certificates.
-  return ['env', 'SHOAL_ACME_DIRECTORY=off', ...variables, ...command];
+  // Its hosts share the machine's temporary directory, which outlasts each of them as a file server would.
+  return ['env', 'SHOAL_ACME_DIRECTORY=off', `SHOAL_OFFSITE_DIRECTORY=${tmpdir()}`, ...variables, ...command];
 }

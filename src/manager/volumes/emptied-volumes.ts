@@ -5,6 +5,7 @@ import { historyOf } from '../../model/volume/generations.js';
 import { nameOfVolume } from '../../model/volume/storage.js';
 import type { View } from '../../store/view.js';
 import { updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
+import { specsByPath } from './host-directories.js';
 import { backupsOfVolume, copiesOfVolume, waitsOnLoss } from './lost-data.js';
 
 // No report shows that the disk of a host directory is not mounted, or that a volume was created under the name of a lost one. So the node looks
@@ -14,6 +15,9 @@ const isChecked = ({ HasReappeared, Description }: Volume) => Boolean(HasReappea
 
 export function mustHaveData(view: View, volume: Volume | undefined): volume is Volume {
   if (!volume || volume.IsGivenUp || !isChecked(volume) || !waitsOnLoss(view)) return false;
+  // A path that only backups include may be an inbox, which is often empty.
+  const directory = volume.Description?.Alias?.Directory;
+  if (directory && !specsByPath(view).managing.has(directory)) return false;
   return dataSeenAt_ms(view, volume) >= Date.parse(historyOf(volume));
 }
 

@@ -44,8 +44,14 @@ export function stacksNamedIn(view: View, text: string, owner: Pick<VolumeCopy, 
  */
 export function withHostPaths(view: View, text: string): string {
   return text.replace(directoryNames, (name) => {
-    const alias = [...view.volumesNamed(name)].find(({ Description }) => Description?.Alias)?.Description?.Alias;
-    const isShown = alias && (alias.ProjectPath || !specsByPath(view).managing.has(alias.Directory));
-    return isShown ? quotePath(alias.Directory) : name;
+    const path = shownPathOf(view, name);
+    return path === undefined ? name : quotePath(path);
   });
+}
+
+export function shownPathOf(view: View, name: string): string | undefined {
+  const alias = [...view.volumesNamed(name)].find(({ Description }) => Description?.Alias)?.Description?.Alias;
+  return alias?.Directory && (alias.ProjectPath || !specsByPath(view).managing.has(alias.Directory))
+    ? alias.Directory
+    : undefined;
 }

@@ -3,6 +3,7 @@ import type { BackupRun, OperationInit, Service, VolumeBackup } from '../../../m
 import { isNamedVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
 import { backupLabelsOf, isCoveredImplicitly } from './settings.js';
+import { Subjects } from './subjects.js';
 
 export interface AwaitedBackups {
   /** They begin the runs that are due. */
@@ -18,12 +19,15 @@ export interface AwaitedBackups {
  */
 export function backupsBeforeChange(
   view: View,
-  { Spec }: Service,
+  service: Service,
   { from_ms, now_ms, retry_ms }: { from_ms: number; now_ms: number; retry_ms: number },
 ): AwaitedBackups | undefined {
+  const { Spec } = service;
   const mounts = Spec?.TaskTemplate?.ContainerSpec?.Mounts ?? [];
   if (!backupLabelsOf(view, Spec)) return undefined;
-  const records = [...view.list('VolumeBackup')].filter((one) => one.ServiceName === Spec?.Name && one.Location !== '');
+  const subjects = new Subjects(view);
+  const ids = subjects.ofService(service).map((subject) => subjects.saverOf(service, subject).subject.ID);
+  const records = [...view.list('VolumeBackup')].filter(({ ID, Location }) => ids.includes(ID) && Location !== '');
   if (!mounts.some(isNamedVolume) && records.every(({ Volumes }) => Volumes.length === 0)) return undefined;
   const isRecent = (run: BackupRun | null) => Date.parse(run?.RequestedAt ?? '') >= from_ms;
   const isAtWork = ({ Run, NextAt }: VolumeBackup) => Run !== null || Date.parse(NextAt) <= now_ms;

@@ -1,116 +1,137 @@
-// What the cluster's backup setting and dump commands leave out.
+// What keeps backups from being a success although their snapshots are good: data that they lack, and a repository on the data's disk.
 
-import { serviceProblem } from '../../../manager/status/judgement.js';
-import { canBeCopied } from '../../../manager/volumes/host-directories.js';
+import { newProblem, serviceProblem } from '../../../manager/status/judgement.js';
+import { kindsOf } from '../../../manager/volumes/host-directories.js';
 import { tracksData } from '../../../manager/volumes/implicit-mounts.js';
-import { futureTask } from '../../../manager/volumes/service-data.js';
-import { isGlobal } from '../../../model/service/service-mode.js';
+import { backupsOfVolume } from '../../../manager/volumes/lost-data.js';
+import { contentsOfVolume, futureTask } from '../../../manager/volumes/service-data.js';
+import { nodeNameByID } from '../../../model/node/node-names.js';
+import { isRehearsal } from '../../../model/recovery.js';
+import { stackOf } from '../../../model/service/stack-label.js';
 import { quoteShellWord } from '../../../model/shell-words.js';
 import type { Problem } from '../../../model/status/report.js';
-import type { Service, ServiceSpec } from '../../../model/types.js';
-import { labelledDirectoriesOf } from '../../../model/volume/directories.js';
+import { isDesiredUp } from '../../../model/task/task-states.js';
+import type { BackupRun, Service, Task, VolumeBackup } from '../../../model/types.js';
+import { directoryVolumeName } from '../../../model/volume/aliases.js';
+import { hostMountsOf } from '../../../model/volume/host-mounts.js';
 import type { View } from '../../../store/view.js';
-import { isDataFile } from '../mounts/host-files.js';
-import {
-  databasesWithoutJournal,
-  dumpWarnings,
-  leftOutOfSpec,
-  leftOutOfTasks,
-  leftOutWarning,
-  leftOutWarnings,
-  unmanagedMounts,
-} from '../mounts/left-out.js';
-import { latestTasksOf, writableMountsOf } from '../mounts/writable-mounts.js';
+import { directoryNamed } from '../mounts/aliased-volumes.js';
+import { heirOfVolume } from '../mounts/inherit-volumes.js';
+import { databasesWithoutJournal, describeLeftOut, undumpedMounts } from '../mounts/left-out.js';
+import { latestTasksOf, type WritableMount, writableMountsOf } from '../mounts/writable-mounts.js';
 import { clusterBackupLabels } from './cluster-labels.js';
+import { isExcludedMount, neededMountsOf, whyNotIncluded } from './host-paths.js';
 import { backupLabels, inherited, optedOut } from './labels.js';
-import { backupLabelsOf, canBeCovered, isCoveredImplicitly } from './settings.js';
+import { backupLabelsOf, canBeCovered } from './settings.js';
 
-/** The writable mounts that no backup has, of services that have not opted out. */
-export const leftOutOfClusterBackups = (view: View): string[] =>
-  [...view.list('Service')].flatMap((service) => leftOutOfService(view, service));
+const hasClusterBackups = (view: View) => clusterBackupLabels.times.read(view.cluster()?.Spec?.Labels) !== undefined;
 
-function leftOutOfService(view: View, service: Service): string[] {
-  const { Spec } = service;
-  if (!Spec || backupLabels.times.read(Spec.Labels) === optedOut) return [];
-  if (tracksData(service)) return [...leftOutOfSpec(view, 'the backup', Spec), ...leftOutOfTasks(view, service)];
-  if (canBeCovered(Spec)) {
-    const mounts = writableMountsOf(view, latestTasksOf(view, service).get(0) ?? futureTask(Spec, 0)).filter(
-      ({ kind }) => kind !== 'named',
-    );
-    return [...mounts.map((mount) => leftOutWarning('the backup', Spec, mount)), ...leftOutOfTasks(view, service)];
+export function defectsOf(view: View, services: Iterable<Service>, records: readonly VolumeBackup[]): string[] {
+  const gaps = [...services].flatMap((service) => [...gapsOf(view, service).values()]);
+  const runs = records.flatMap(({ Last }) => (Last?.IsOnOwnDisk ? Last : []));
+  return [
+    ...gaps.map((gap) => `Incomplete: ${gap}. To include or exclude it, see "shoal status".`),
+    ...new Set(runs.map((run) => `${ownDiskText(view, run)}. ${ownDiskRemedy}`)),
+  ];
+}
+
+const ownDiskText = (view: View, { Repository, NodeID }: BackupRun) =>
+  `The backup repository ${Repository?.Location} is on the same disk of ${nodeNameByID(view, NodeID)} as the data, and would be lost with it`;
+const ownDiskRemedy = 'Back up to S3, SFTP or another disk: see --backup-repository in "shoal swarm update --help".';
+
+export function ownDiskProblems(view: View): Problem[] {
+  const records = [...view.list('VolumeBackup')].filter(
+    ({ Location, LastGood }) => LastGood?.IsOnOwnDisk && LastGood.Repository?.Location === Location,
+  );
+  const runs = new Map(records.map(({ Location, LastGood }) => [`${LastGood!.NodeID}:${Location}`, LastGood!]));
+  return Array.from(runs, ([id, run]) =>
+    newProblem('backup-on-same-disk', id, {
+      Severity: 'error',
+      Message: ownDiskText(view, run),
+      Remedy: ownDiskRemedy,
+    }),
+  );
+}
+
+/** The sentences, by the target of their mount. */
+function gapsOf(view: View, service: Service): Map<string, string> {
+  const [spec, gaps] = [service.Spec!, new Map<string, string>()];
+  const labels = backupLabelsOf(view, spec);
+  if (backupLabels.times.read(spec.Labels) === optedOut || !(labels || hasClusterBackups(view))) return gaps;
+  const add = (target: string, why: string | undefined) =>
+    why &&
+    !isExcludedMount(spec, target) &&
+    gaps.set(target, `the backup leaves out ${target} of ${spec.Name}: ${why}`);
+  const running = [...latestTasksOf(view, service).values()].filter(isDesiredUp);
+  for (const one of running.length > 0 ? running : [futureTask(spec, 1)]) {
+    const task = { ...one, Spec: spec.TaskTemplate };
+    const isDump = backupLabels.command.read(labels) !== undefined;
+    for (const mount of isDump ? undumpedMounts(view, spec, task) : writableMountsOf(view, task))
+      add(
+        mount.target,
+        isDump ? 'it has only the output of the backup command' : whyUnsaved(view, service, task, mount),
+      );
   }
-  return leftOutWarnings(view, 'the backup', [{ ServiceName: Spec.Name, Slot: isGlobal(Spec.Mode) ? 0 : 1 }], []);
+  for (const mount of labels ? neededMountsOf(view, spec) : []) {
+    const why = kindsOf(view, mount.path).has('shared') ? undefined : whyNotIncluded(view, spec, mount);
+    add(mount.target, why && `${mount.path} ${why}`);
+  }
+  return gaps;
 }
 
-/** For services that rely on the setting or on a dump, and have data that it leaves out. */
+/** What a file server or a plugin keeps is still there after a restore. */
+function whyUnsaved(view: View, service: Service, task: Task, mount: WritableMount): string | undefined {
+  const [spec, stack, { kind, source, target }] = [service.Spec!, stackOf(service), mount];
+  if (mount.isShared || mount.isDisposable) return undefined;
+  const isUntracked = kind === 'anonymous' && !tracksData(service);
+  if (isUntracked && contentsOfVolume(view, task, source) !== 'data') return undefined;
+  const name = kind === 'directory' ? directoryVolumeName(source) : source;
+  const isInSpec = kind !== 'directory' || hostMountsOf(task.Spec).some((one) => one.target === target);
+  if (isUntracked || kind === 'driver' || !canBeCovered(spec) || !(isInSpec || directoryNamed(view, name)))
+    return describeLeftOut(spec, mount);
+  // The repository of a stack gets no volume of another one, which may have no backups itself.
+  const volume = view.volumeOn(task.NodeID, name);
+  if (stack === '' || !volume?.Owner || [volume.Owner.Stack, heirOfVolume(view, volume)].includes(stack))
+    return undefined;
+  return backupsOfVolume(view, task.NodeID, name).some(({ Location }) => Location)
+    ? undefined
+    : 'it belongs to another stack';
+}
+
 export function coverageProblems(view: View): Problem[] {
-  const isSet = clusterBackupLabels.times.read(view.cluster()?.Spec?.Labels) !== undefined;
-  const records = [...view.list('VolumeBackup')].filter(({ Location }) => Location);
-  const covered = new Set(records.map(({ ServiceName }) => ServiceName));
-  const hasVolumes = (name: string) => records.some((one) => one.ServiceName === name && one.Volumes.length > 0);
+  if (isRehearsal(view.cluster())) return [];
   return [...view.list('Service')].flatMap((service) => {
-    const { Name = '', Labels } = service.Spec ?? {};
-    const problem = (Details: string, Remedy: string, Command = '') =>
+    const spec = service.Spec!;
+    const problem = (fields: Pick<Problem, 'Severity' | 'Remedy'> & Partial<Problem>) =>
       serviceProblem('volume-backup-missing', service, {
-        Severity: 'warning',
-        Message: `${Name} is ${hasVolumes(Name) && backupLabelsOf(view, service.Spec) ? 'only partly' : 'not'} backed up`,
-        Details,
-        Remedy,
-        Command,
+        Message: `The backup of ${spec.Name} is incomplete`,
+        ...fields,
       });
-    if (!isSet && backupLabels.times.read(Labels) === inherited)
-      return problem(
-        `It has the label ${backupLabels.times}=${inherited}, but the cluster has no backup setting`,
-        'Configure cluster backups: see --backup in "shoal swarm update --help".',
-      );
-    const hasDumps = covered.has(Name) && backupLabels.command.read(Labels);
-    const [notDumped] = hasDumps ? dumpWarnings(view, service.Spec!) : [];
-    if (notDumped)
-      return problem(
-        notDumped,
-        `Include them in the command's output, or back up files instead. List the mount paths that the output covers, or that need no backup, in the label ${backupLabels.covers}.`,
-      );
-    const leftOut =
-      isSet && (!covered.has(Name) || isCoveredImplicitly(service.Spec)) ? leftOutOfService(view, service) : [];
-    const files = savesFiles(view, service) ? unmanagedMounts(view, service.Spec!).filter(({ isFile }) => isFile) : [];
-    if (files[0] && files.length >= leftOut.length)
-      return problem(
-        files.map((file) => leftOutWarning('the backup', service.Spec!, file)).join('; '),
-        `If a file needs no backup, list its mount path in the label ${backupLabels.covers}. Otherwise copy it while the application does not write, and put it into the new mount:`,
-        `shoal cp ${quoteShellWord(`${Name}:${files[0].target}`)} ${Name}-data`,
-      );
-    const [database] = savesFiles(view, service) ? databasesWithoutJournal(view, service.Spec!) : [];
-    if (database && leftOut.length === 0)
-      return problem(
-        `the backup has the SQLite database ${database}, but not its journal, which lies outside the mount. It may lack recent transactions, or be inconsistent if one was being written`,
-        `Keep the database in a mounted directory or volume. To accept the risk, list ${database} in the label ${backupLabels.covers}.`,
-      );
-    if (leftOut.length === 0) return [];
-    const label = `${backupLabels.times}=${covered.has(Name) ? inherited : optedOut}`;
-    const how = tracksData(service)
-      ? 'Directories can be included, single files cannot. For a stack, add the label to the stack file too. Then run "shoal swarm backup".'
-      : canBeCovered(service.Spec!)
-        ? 'Of a global service, only named volumes can be backed up.'
-        : 'Backups need a replicated service without --volume-placement ignore.';
-    return problem(
-      leftOut.join('; '),
-      `If this data needs no backup, give the service the label ${label}. ${how}`,
-      tracksData(service) ? includeCommand(view, service.Spec!) : '',
-    );
+    if (!hasClusterBackups(view) && backupLabels.times.read(spec.Labels) === inherited)
+      return problem({
+        Severity: 'warning',
+        Message: `${spec.Name} is not backed up`,
+        Details: `It has the label ${backupLabels.times}=${inherited}, but the cluster has no backup setting`,
+        Remedy: 'Configure cluster backups: see --backup in "shoal swarm update --help".',
+      });
+    const [gaps, hasCommand] = [gapsOf(view, service), backupLabels.command.read(spec.Labels) !== undefined];
+    if (gaps.size > 0) {
+      const { name } = hasCommand ? backupLabels.covers : backupLabels.exclude;
+      const label = `${name}=${[...(spec.Labels[name]?.split(',') ?? []), ...gaps.keys()].join()}`;
+      return problem({
+        Severity: 'error',
+        Details: [...gaps.values()].join('; '),
+        Remedy: `Keep such data in a named volume. If it ${hasCommand ? "is in the command's output, or " : ''}needs no backup, set this label; for a stack, in its file too:`,
+        Command: `shoal service update --detach --label-add ${quoteShellWord(label)} ${spec.Name}`,
+      });
+    }
+    const savesFiles = backupLabelsOf(view, spec) && !hasCommand;
+    const [database] = savesFiles ? databasesWithoutJournal(view, spec) : [];
+    if (database === undefined) return [];
+    return problem({
+      Severity: 'warning',
+      Details: `the backup has the SQLite database ${database}, but not its journal, which lies outside the mount. It may lack recent transactions, or be inconsistent if one was being written`,
+      Remedy: `Keep the database in a mounted directory or volume. To accept the risk, list ${database} in the label ${backupLabels.covers}.`,
+    });
   });
-}
-
-/** Also with the service's own schedule: its other project paths are backed up without a label, so its owner expects the same of single files. */
-function savesFiles(view: View, { Spec }: Service): boolean {
-  const labels = backupLabelsOf(view, Spec);
-  return labels !== undefined && !backupLabels.command.read(labels);
-}
-
-function includeCommand(view: View, spec: ServiceSpec): string {
-  // Only the node knows whether a path is a single file; a name with an extension probably is.
-  const paths = unmanagedMounts(view, spec)
-    .map(({ source }) => source)
-    .filter((path) => canBeCopied(view, path) && !isDataFile(view, path) && !/[^/]\.\w+$/.test(path));
-  const directories = quoteShellWord([...labelledDirectoriesOf(spec.Labels), ...paths].join(','));
-  return paths.length === 0 ? '' : `shoal service update --volume-directories ${directories} ${spec.Name}`;
 }

@@ -2,9 +2,8 @@ import { isDeepStrictEqual } from 'node:util';
 import type { ClusterEffects } from '../../../api/objects/cluster-effects.js';
 import type { SwarmSpec } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
-import { leftOutOfClusterBackups } from './cluster-coverage.js';
 import { clusterBackupLabels, clusterBackupSettings, clusterSecretNames } from './cluster-labels.js';
-import { isFolder, manual } from './labels.js';
+import { manual } from './labels.js';
 import { clusterRepository, clusterSecretID } from './settings.js';
 import { validateScheduleLabel } from './validation.js';
 import { verificationLabels } from './verification/labels.js';
@@ -46,9 +45,5 @@ export function backupEffects(view: View, { Labels }: SwarmSpec): ClusterEffects
     warnings.push(
       'this does not change the password of the repository: see "shoal volume rotate-password --help". "shoal status" reports if the secret does not open it',
     );
-  if (isFolder(Location))
-    warnings.push(
-      `${Location} must be the same network mount on every node, or the backups are lost with the machines`,
-    );
-  return { changes: [], warnings: [...warnings, ...leftOutOfClusterBackups(view)] };
+  return { changes: [], warnings };
 }

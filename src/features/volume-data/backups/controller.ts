@@ -17,6 +17,7 @@ import { stagedVolumes } from '../machine/volume-paths.js';
 import { hasWorkEnded } from '../work/states.js';
 import { isStateBehind, stateService, stateSubject } from './cluster-state.js';
 import { planDeferredRetention } from './deferred-retention.js';
+import { isHostPathBackup } from './host-paths.js';
 import { backupLabels } from './labels.js';
 import { planSecretsTests } from './passwords/secrets-test.js';
 import { nextAfter, overdueAfter, retryTime, withLabels } from './planned-runs.js';
@@ -53,7 +54,7 @@ function concerns({ kind, before, after }: Change, view: View): boolean {
   }
   if (kind === 'Node')
     return (before as Node | undefined)?.Status?.State !== (after as Node | undefined)?.Status?.State;
-  return ['Volume', 'VolumeLocation', 'VolumeChange', 'VolumeCopy'].includes(kind);
+  return ['Volume', 'VolumeLocation', 'VolumeChange', 'VolumeCopy', 'NodePaths'].includes(kind);
 }
 
 interface Planning {
@@ -121,7 +122,8 @@ export function wantedRecords(view: View, now: number): Wanted[] {
     wanted.set(subject.ID, { record, ...(service && { service }) });
   };
   for (const service of view.list('Service'))
-    if (backupLabelsOf(view, service.Spec)) for (const subject of subjects.ofService(service)) add(subject, service);
+    for (const subject of backupLabelsOf(view, service.Spec) ? subjects.ofService(service) : [])
+      if (subjects.saverOf(service, subject).subject === subject) add(subject, service);
   const state = stateService();
   if (backupLabelsOf(view, state.Spec)) add(stateSubject(view), state);
   for (const record of view.list('VolumeBackup')) if (!wanted.has(record.ID)) add(subjects.followed(record));
@@ -140,7 +142,7 @@ export function recordOf(view: View, subject: BackupSubject): VolumeBackup {
 function advance({ view, now, random, isDue, works }: Planning, { record, service }: Wanted): RunStep {
   const { Run: run } = record;
   // A dump needs a running task. While the stack is stopped, its data does not change either.
-  const skipsDumps = service?.Stop && backupLabels.command.read(service.Spec?.Labels);
+  const skipsDumps = service?.Stop && !isHostPathBackup(record) && backupLabels.command.read(service.Spec?.Labels);
   if (skipsDumps && run && (run.WorkID || run.Attempt > 0) && !run.IsCancelled)
     return { record: { ...record, Run: { ...run, IsCancelled: true } } };
   if (run?.WorkID) return { record: watchRun(view, record, run, now, isDue) };
@@ -158,7 +160,10 @@ function advance({ view, now, random, isDue, works }: Planning, { record, servic
 export function withRun(view: View, record: VolumeBackup, service: Service, fields: Partial<BackupRun>, now: number) {
   const run = complete('BackupRun', { RequestedAt: new Date(now).toISOString(), ...fields });
   try {
-    return { ...record, Run: { ...run, ...settingsOf(view, service) } };
+    return {
+      ...record,
+      Run: { ...run, ...settingsOf(view, service), ...(isHostPathBackup(record) && { Command: [] }) },
+    };
   } catch (thrown) {
     if (!(thrown instanceof ShoalError)) throw thrown;
     return endRun(record, run, now, { Error: thrown.message });

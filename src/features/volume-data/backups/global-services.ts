@@ -7,6 +7,7 @@ import type { View } from '../../../store/view.js';
 import type { MovingGroup } from '../changes/group.js';
 import { mayRun } from '../changes/group.js';
 import { writableMountsOf } from '../mounts/writable-mounts.js';
+import { unlistedPathNamed, usesPath } from './host-paths.js';
 
 // A global service has no slots, and its data never moves: each node's named volumes are backed up, and restored, by themselves.
 
@@ -34,11 +35,13 @@ export function globalVolumes(view: View, service: Service): Map<string, string[
 
 /** The global services that mount one of the volumes on the node. */
 export function globalUsers(view: View, nodeID: string, names: readonly string[]): Service[] {
+  const paths = names.flatMap((name) => unlistedPathNamed(view, name) ?? []);
   const tasks = [...view.tasksOfNode(nodeID)].filter(
     (task) =>
       task.Slot === 0 &&
       (mayRun(task) || task.IsSuspended) &&
-      namedVolumesOf(view, task).some(({ mount }) => names.includes(mount.Source)),
+      (namedVolumesOf(view, task).some(({ mount }) => names.includes(mount.Source)) ||
+        paths.some((path) => usesPath(task, path))),
   );
   return [...new Set(tasks.flatMap(({ ServiceID }) => view.get('Service', ServiceID) ?? []))].filter(
     ({ Spec }) => Spec?.Mode?.Global,

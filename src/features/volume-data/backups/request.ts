@@ -10,6 +10,7 @@ import { volumeDirectoriesLabel } from '../../../model/volume/directories.js';
 import { nameOfVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
 import { recordOf } from './controller.js';
+import { isHostPathBackup } from './host-paths.js';
 import { backupLabels } from './labels.js';
 import { clearPartlyRestored } from './partial-restores.js';
 import { withLabels } from './planned-runs.js';
@@ -45,7 +46,7 @@ export function requestBackup(
   const labels = backupLabelsOf(view, labelled?.service.Spec);
   const Repository = request.repository ?? (labelled && settingsOf(view, labelled.service).Repository);
   if (Repository === undefined) throw noRepositoryError(name);
-  const usualCommand = backupLabels.command.read(labels) ?? [];
+  const usualCommand = labelled && isHostPathBackup(labelled.subject) ? [] : (backupLabels.command.read(labels) ?? []);
   const Command = request.command ?? usualCommand;
   if (Command.length === 0 && isDumpOnly(view, subject))
     throw new ShoalError(

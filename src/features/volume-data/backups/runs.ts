@@ -3,6 +3,7 @@ import { hasRun } from '../../../manager/volumes/replica-data.js';
 import { namedVolumesOf } from '../../../manager/volumes/task-volumes.js';
 import { unconfirmedExclusion } from '../../../manager/volumes/volume-checks.js';
 import { complete } from '../../../model/encoding/codec.js';
+import { newestLevel, supportedLevelOf, versionOfLevel } from '../../../model/feature-level.js';
 import { clusterSetting } from '../../../model/labels/cluster-setting.js';
 import { nodeNameByID } from '../../../model/node/node-names.js';
 import { isRehearsal } from '../../../model/recovery.js';
@@ -11,7 +12,7 @@ import type { BackupRun, Volume, VolumeBackup, VolumeChange, VolumeWork } from '
 import { formatSpan } from '../../../model/units.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
-import { replicaName, tasksOfGroup } from '../changes/group.js';
+import { groupOfVolumes, replicaName, tasksOfGroup } from '../changes/group.js';
 import { nodeObstacle } from '../changes/obstacles.js';
 import { volumeDataLabels } from '../labels.js';
 import { stagedVolumes } from '../machine/volume-paths.js';
@@ -19,6 +20,7 @@ import { directoryObstacle } from '../mounts/aliased-volumes.js';
 import { awaitsVolumeBackups, imagesToSave, stateKeepWithin_ms } from './cluster-state.js';
 import { pendingRemovals } from './deferred-retention.js';
 import { historiesOf } from './history.js';
+import { isHostPathBackup } from './host-paths.js';
 import { backupLabels, isFolder } from './labels.js';
 import { partialRestoreSuspicion } from './partial-restores.js';
 import { overdueAfter } from './planned-runs.js';
@@ -48,8 +50,9 @@ export function watchRun(view: View, record: VolumeBackup, run: BackupRun, now: 
   const work = view.get('VolumeWork', run.WorkID);
   const { State, Err = '', Warning = '', Snapshots: [snapshot] = [], PauseMilliseconds = 0 } = work?.Status ?? {};
   const { ID: SnapshotID = '', Size = 0, Sizes = {}, Suspicion = '', Direct = [] } = snapshot ?? {};
-  const { Expired = [], Damage = '', ImageError = '' } = work?.Status ?? {};
-  const saved = { SnapshotID, Direct, Size, Sizes, Suspicion, PauseMilliseconds, Expired, Damage, ImageError };
+  const { Expired = [], Damage = '', ImageError = '', IsOnOwnDisk } = work?.Status ?? {};
+  const findings = { Damage, ImageError, ...(IsOnOwnDisk && { IsOnOwnDisk }) };
+  const saved = { SnapshotID, Direct, Size, Sizes, Suspicion, PauseMilliseconds, Expired, ...findings };
   // A snapshot that is saved is good, whatever happens afterwards.
   const fail = (why: string) =>
     endRun(record, run, now, { ...saved, Error: snapshot ? `older backups were not removed: ${why}` : why });
@@ -128,6 +131,7 @@ export function startRun(
       HasExceededPause: MaxPauseMilliseconds <= record.ExceededPauseMilliseconds,
       Suspicion: partialRestoreSuspicion(view, NodeID, record.Volumes),
       ...(IsByStackToken && { IsByStackToken }),
+      ...(isHostPathBackup(record) && { IsUnasked: true }),
       StopsCommand: hasLimit,
       Images: imagesToSave(view, record),
       RestoredSnapshotID: record.RestoredSnapshotID,
@@ -188,6 +192,9 @@ export function obstacleTo(view: View, subject: BackupSubject): string | undefin
   if (node === undefined) return 'its node was removed';
   if (isClusterState(subject)) return nodeObstacle(node);
   const where = nodeNameByID(view, node.ID);
+  // It would ignore the limit of the size.
+  if (isHostPathBackup(subject) && supportedLevelOf(node) < newestLevel)
+    return `${where} needs shoal ${versionOfLevel(newestLevel)} to back up a host path that no label lists`;
   const closed =
     changesOf(view, subject).length > 0 ? [] : closedVolumes(view).filter(({ nodeID }) => nodeID === node.ID);
   const obstacleOf = (name: string) => {
@@ -225,10 +232,8 @@ function runningTaskID(view: View, subject: BackupSubject): string | undefined {
 /** The least that a service which would be paused has asked for. */
 function maxPause_ms(view: View, { NodeID, Volumes, ServiceName }: BackupSubject): number {
   const { maxPause } = volumeDataLabels;
-  const names = [
-    ServiceName,
-    ...tasksOfGroup(view, NodeID, { names: Volumes, uses: [] }).map((task) => task.ServiceName),
-  ];
+  const tasks = tasksOfGroup(view, NodeID, groupOfVolumes(view, NodeID, Volumes));
+  const names = [ServiceName, ...tasks.map((task) => task.ServiceName)];
   const given = names
     .map((name) => view.byName('Service', name)?.Spec?.Labels ?? {})
     .filter((labels) => maxPause.name in labels);

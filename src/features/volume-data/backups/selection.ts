@@ -6,10 +6,11 @@ import { joinedNames } from '../../../model/text.js';
 import type { BackupOrder, ServiceSpec } from '../../../model/types.js';
 import { isDirectoryName, parseAnonymousName } from '../../../model/volume/aliases.js';
 import { cleanPath, hostPathOf, isPathWithin } from '../../../model/volume/directories.js';
-import type { View } from '../../../store/view.js';
+import { type View, wholeView } from '../../../store/view.js';
 import { groupOfVolumes } from '../changes/group.js';
+import { isHostPathBackup } from './host-paths.js';
 import { backupLabels } from './labels.js';
-import type { BackupSubject } from './subjects.js';
+import { type BackupSubject, Subjects } from './subjects.js';
 
 // Labels name paths in containers, and nodes need paths in volumes. Services of one stack that share a volume share its settings.
 
@@ -35,7 +36,8 @@ export function backupSelection(view: View, subject: BackupSubject): Pick<Backup
     // The rest of a volume that is mounted in parts may be a database.
     return all.some((mount) => isListed(mount) && (mount.subpath === '' || all.every(isListed)));
   });
-  return { Direct, Excluded: [...new Set(Excluded)] };
+  // A host path is a subject as long as one service wants it saved.
+  return { Direct, Excluded: [...new Set(Excluded)].filter((one) => !isHostPathBackup(subject) || one.includes('/')) };
 }
 
 /** For the paths in the service's labels that have no effect. */
@@ -43,8 +45,10 @@ export function selectionWarnings(view: View, subject: BackupSubject): string[] 
   const { direct, exclude } = backupLabels;
   const spec = view.byName('Service', subject.ServiceName)?.Spec;
   if (!spec || !(direct.name in spec.Labels || exclude.name in spec.Labels)) return [];
-  const mounts = mountsOf(view, subject).filter((mount) => mount.spec.Name === spec.Name);
-  const { Direct } = backupSelection(view, subject);
+  const subjects = [subject, ...new Subjects(wholeView(view)).ofService(view.byName('Service', spec.Name)!)];
+  const mounts = subjects.flatMap((one) => mountsOf(view, one)).filter((mount) => mount.spec.Name === spec.Name);
+  const Direct = subjects.flatMap((one) => backupSelection(view, one).Direct);
+  const targets = spec.TaskTemplate?.ContainerSpec?.Mounts.map(({ Target }) => cleanPath(Target)) ?? [];
   return [
     ...(direct.read(spec.Labels) ?? [])
       .filter((path) => !mounts.some(({ target, volume }) => target === path && Direct.includes(volume)))
@@ -53,7 +57,7 @@ export function selectionWarnings(view: View, subject: BackupSubject): string[] 
           `${path} in the label ${direct} has no effect: ${spec.Name} mounts no whole volume of the backup there`,
       ),
     ...(exclude.read(spec.Labels) ?? [])
-      .filter((path) => !mounts.some((mount) => isInMount(path, mount, mounts)))
+      .filter((path) => !targets.includes(path) && !mounts.some((mount) => isInMount(path, mount, mounts)))
       .map(
         (path) => `${path} in the label ${exclude} has no effect: in ${spec.Name} it lies in no volume of the backup`,
       ),
@@ -65,17 +69,20 @@ export function directBackupOffer(view: View, subject: BackupSubject, volume: st
   const mounts = mountsOf(view, subject).filter((mount) => mount.volume === volume);
   const spec = (mounts.find(({ subpath }) => subpath === '') ?? mounts[0])?.spec;
   if (spec === undefined) return '';
-  const { direct } = backupLabels;
+  const { direct, exclude } = backupLabels;
   const targets = mounts.filter((mount) => mount.spec === spec).map(({ target }) => target);
-  const paths = [...new Set([...(direct.read(spec.Labels) ?? []), ...targets])].join(',');
+  const update = (row: typeof direct) => {
+    const paths = [...new Set([...(row.read(spec.Labels) ?? []), ...targets])].join(',');
+    const inFile = subject.Stack && ` and add ${row}=${paths} to deploy.labels in the stack file`;
+    return `run "shoal service update --detach --${row.flag} ${quotePath(paths)} ${spec.Name}"${inFile}`;
+  };
   // A dump would end the backups of the other volumes.
   const dumpAdvice =
     subject.Volumes.length > 1 ? '' : ': if the volume has nothing else, use --volume-backup-command instead';
   return [
     '. A direct backup needs no copy and no pause, but may save a file that is being written half changed, and different files as of different moments.',
     `That suits photos and uploads, not a database${dumpAdvice}. If ${joinedNames(targets, 'or')} has no database,`,
-    `run "shoal service update --detach --${direct.flag} ${quotePath(paths)} ${spec.Name}"`,
-    ...(subject.Stack ? [`and add ${direct}=${paths} to deploy.labels in the stack file`] : []),
+    update(direct) + (isHostPathBackup(subject) ? `. If it needs no backup, ${update(exclude)}` : ''),
   ].join(' ');
 }
 

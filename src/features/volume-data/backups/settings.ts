@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { ShoalError } from '../../../model/errors.js';
 import type { LabelMap } from '../../../model/labels/label-row.js';
 import { volumePlacementOf } from '../../../model/service/local-volumes.js';
@@ -20,6 +21,15 @@ export const usesClusterSettings = (spec: ServiceSpec | null | undefined): boole
 /** Whether backups can have the service's volumes. */
 export const canBeCovered = (spec: ServiceSpec): boolean =>
   !spec.Mode?.GlobalJob && volumePlacementOf(spec.Labels) !== 'ignore';
+
+/** Whether the backups of `spec` give `other` all that its own would, for data that both have. */
+export function backupMakesRedundant(spec: ServiceSpec, other: ServiceSpec): boolean {
+  if (stackOf({ Spec: spec }) !== stackOf({ Spec: other })) return false;
+  if (isCoveredImplicitly(other)) return usesClusterSettings(spec);
+  const settingsIn = ({ Labels }: ServiceSpec) =>
+    Object.fromEntries(Object.entries(Labels).filter(([name]) => name.startsWith(backupLabels.times.name)));
+  return isDeepStrictEqual(settingsIn(spec), settingsIn(other));
+}
 
 /** The effective labels of a service: its own, with the cluster's settings under the names of a service's. Undefined if it has no backups. */
 export function backupLabelsOf(view: View, spec: ServiceSpec | null | undefined): LabelMap | undefined {

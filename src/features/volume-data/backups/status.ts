@@ -113,7 +113,7 @@ function problemsOf(view: View, record: VolumeBackup, now_ms: number): Problem[]
     const accept = { Remedy: 'Accept the backup only if the data is correct:', Command: command('--accept ') };
     problems.push({
       ...newProblem('volume-backup-suspect', ID, {
-        Severity: LastGood ? 'error' : 'warning',
+        Severity: 'error',
         Message: `The last backup of ${subject} looks wrong, so retention is stopped`,
         Details: suspect.Suspicion,
         Remedy: obstacle

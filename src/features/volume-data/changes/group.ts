@@ -9,7 +9,9 @@ import { compareCodeUnits } from '../../../model/text.js';
 import type { Lease, Task, VolumeChange, VolumeUse } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
+import { unlistedPathNamed, usesPath } from '../backups/host-paths.js';
 import { isUnmanagedDirectory } from '../mounts/aliased-volumes.js';
+import { isCurrentTask } from '../mounts/writable-mounts.js';
 
 /** Volumes of one node, and replicas, that can only move together. Both lists are sorted. */
 export interface MovingGroup {
@@ -72,11 +74,26 @@ export const groupOfVolume = (view: View, nodeID: string, name: string): MovingG
 export function groupOfVolumes(view: View, nodeID: string, own: readonly string[]): MovingGroup {
   const all = nodeID === '' ? [] : groupsOn(view, nodeID);
   const groups = all.filter(({ names }) => names.some((name) => own.includes(name)));
-  const uses = groups.flatMap((group) => group.uses);
+  const uses = [...own.flatMap((name) => usesOfPath(view, nodeID, name)), ...groups.flatMap((group) => group.uses)];
   return {
     names: [...new Set([...own, ...groups.flatMap(({ names }) => names)])].sort(),
     uses: inOrder(new Map([...lendersOf(view, nodeID, uses), ...uses].map((use) => [replicaName(use), use]))),
   };
+}
+
+/** The replicas that stop for the restore of an unlisted host path. Their other data is no part of it. */
+export function usesOfPath(view: View, nodeID: string, name: string): VolumeUse[] {
+  const path = unlistedPathNamed(view, name);
+  if (path === undefined) return [];
+  const tasks = [...view.tasksOfNode(nodeID)].filter(
+    (task) => task.Slot > 0 && usesPath(task, path) && isCurrentTask(view, task),
+  );
+  const located = [...view.list('VolumeLocation')].filter(({ Volume, NodeID }) => Volume === name && NodeID === nodeID);
+  const uses = [
+    ...tasks.map(({ ServiceName, Slot }) => ({ ServiceName, Slot, Sources: [] })),
+    ...located.map(({ ServiceName, Slot }) => ({ ServiceName, Slot, Sources: [name] })),
+  ];
+  return inOrder(new Map(uses.map((use) => [replicaName(use), use])));
 }
 
 /** The replicas whose namespaces these are to share, and that wait for the node or are on it: they must not stay behind if it comes back. */

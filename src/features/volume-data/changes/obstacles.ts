@@ -1,4 +1,7 @@
+import { isNodeUp } from '../../../manager/status/service-slots.js';
 import { changesUnderWay, replacesData, replicaOf } from '../../../manager/volumes/changes.js';
+import { isStillMounted } from '../../../manager/volumes/lost-data.js';
+import { currentData } from '../../../manager/volumes/replica-data.js';
 import { volumeNamesByNode } from '../../../manager/volumes/task-volumes.js';
 import { unplaceableOn } from '../../../manager/volumes/trial-placement.js';
 import { unconfirmedExclusion } from '../../../manager/volumes/volume-checks.js';
@@ -7,15 +10,20 @@ import { nodeDisplayName, nodeNameByID, nodeReference } from '../../../model/nod
 import type { Random } from '../../../model/random.js';
 import { volumePlacementLabel } from '../../../model/service/local-volumes.js';
 import type { Node, Volume, VolumeCopy, VolumeDescription } from '../../../model/types.js';
-import { parseAnonymousName } from '../../../model/volume/aliases.js';
+import { isDirectoryName, parseAnonymousName } from '../../../model/volume/aliases.js';
 import { isRemovedVolume, volumeNamesOf } from '../../../model/volume/copies.js';
 import { historyOf } from '../../../model/volume/generations.js';
 import { unpinnedLabel } from '../../../model/volume/host-mounts.js';
 import type { View } from '../../../store/view.js';
-import { strandedDirectories, unpinCommand } from '../lost/stranded-directories.js';
-import { directoryObstacle, unmanagedDirectoriesOf } from '../mounts/aliased-volumes.js';
+import { pathRestoreCommand, strandedDirectories, unpinCommand } from '../lost/stranded-directories.js';
+import {
+  directoryObstacle,
+  isUnmanagedDirectory,
+  labelledDirectory,
+  unmanagedDirectoriesOf,
+} from '../mounts/aliased-volumes.js';
 import { inclusionAdvice } from '../mounts/host-files.js';
-import { groupsOn, type MovingGroup, replicaName, tasksOfGroup } from './group.js';
+import { groupOfVolume, type MovingGroup, replicaName, tasksOfGroup } from './group.js';
 
 // Why a change cannot be made: each function returns a sentence for users, or undefined.
 
@@ -35,7 +43,7 @@ export function sourceObstacle(view: View, from: Node, group: MovingGroup): stri
   for (const name of group.names) {
     const volume = view.volumeOn(from.ID, name);
     if (!volume?.Description || volume.IsMissing) return `${node} does not have the volume ${name}`;
-    const obstacle = kindObstacle(volume.Description) ?? directoryObstacle(view, name);
+    const obstacle = kindObstacle(volume.Description) ?? directoryObstacle(view, name, '', labelledDirectory);
     if (obstacle !== undefined) return obstacle;
     if (volume.IsGivenUp) return `the data of the volume ${name} on ${node} was given up, or has moved`;
   }
@@ -54,14 +62,28 @@ export function pinnedObstacle(view: View, { uses }: MovingGroup): string | unde
 }
 
 /** The same for a promotion or a restore on another node. The restore of a cluster holds such services instead. */
-function strandedObstacle(view: View, from: Node, { uses }: MovingGroup): string | undefined {
-  const [text] = uses.flatMap((use) =>
-    strandedDirectories(view, from.ID, use).map(
-      (path) =>
-        `${use.ServiceName} also has data in the host path ${path} on ${nodeDisplayName(from)}, which no copy or backup includes; to go on without that data: ${unpinCommand(view, use.ServiceName)}`,
-    ),
-  );
-  return text;
+function strandedObstacle(view: View, from: Node, to: Node, group: MovingGroup): string | undefined {
+  const [first] = strandedDirectories(view, from.ID, group);
+  if (first === undefined) return undefined;
+  const text = `${first.serviceName} also has data in the host path ${first.path} on ${nodeDisplayName(from)}`;
+  return first.isSaved
+    ? `${text}; restore that first: ${pathRestoreCommand(view, first.path, from, to)}`
+    : `${text}, which no copy or backup includes; to go on without that data: ${unpinCommand(view, first.serviceName)}`;
+}
+
+/** Unlisted host paths are restored apart from the other data of their replicas, and all of it must end on one node. */
+function splitObstacle(view: View, to: Node, { names, uses }: MovingGroup): string | undefined {
+  const isPath = isUnmanagedDirectory(view, names[0]!);
+  const other = currentData(view)
+    .values()
+    .find((data) => {
+      const use = uses.find(
+        ({ ServiceName, Slot }) => ServiceName === data.replica.serviceName && Slot === data.replica.slot,
+      );
+      if (!use || use.Sources.includes(data.source) || !data.isLocal || data.nodeID === to.ID) return false;
+      return isNodeUp(view, data.nodeID) && (isPath || isDirectoryName(data.source)) && isStillMounted(view, data);
+    });
+  return other && `${other.replica.serviceName} has its other data on ${nodeNameByID(view, other.nodeID)}`;
 }
 
 /** A move would start the tasks on data that may be outdated, and give it a later generation than the newer data has. */
@@ -105,8 +127,7 @@ function nameObstacle(
   }
   for (const name of group.names) {
     const volume = view.volumeOn(to.ID, name);
-    if (volume?.Description?.Alias?.Directory && !groupsOn(view, to.ID).some(({ names }) => names.includes(name)))
-      continue;
+    if (volume?.Description?.Alias?.Directory && groupOfVolume(view, to.ID, name).uses.length === 0) continue;
     if (volume !== undefined && !volume.IsUnwritten && !(volume.IsGivenUp && replaceable.includes(name)))
       return `${node} has a volume ${name} already; if nothing needs it: shoal volume rm --node ${nodeReference(view, to)} ${name}`;
   }
@@ -145,7 +166,11 @@ export function replacementObstacle(
   if (stranger !== undefined || from?.ID === to.ID) return stranger;
   const left = group.names.find((name) => !names.includes(name));
   if (left !== undefined) return `its tasks need the volume ${left} too, which would stay on ${nodeDisplayName(from!)}`;
-  return (from && strandedObstacle(view, from, group)) ?? nameObstacle(view, from ?? to, to, group, names);
+  return (
+    (from && strandedObstacle(view, from, to, group)) ??
+    splitObstacle(view, to, group) ??
+    nameObstacle(view, from ?? to, to, group, names)
+  );
 }
 
 /** Another change that is under way, and takes these volumes, or brings some of their names to the target. */

@@ -14,7 +14,7 @@ export type BlockMatches = { matches: string; checksum: string };
 export type CopierReport =
   | { is: 'alive' }
   /** Positions in the list of volumes. */
-  | { is: 'measured'; largest: number; withMostFiles: number }
+  | { is: 'measured'; largest: number; withMostFiles: number; length_bytes: number }
   | { is: 'progress' | 'passed'; done_bytes: number; total_bytes: number; sent_bytes: number }
   | { is: 'applied' | 'committed' | 'finished' }
   | ({ is: 'matched' } & BlockMatches)

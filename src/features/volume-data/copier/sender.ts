@@ -107,7 +107,9 @@ export class CopySender {
       const amounts = measured.map(({ now }) => now[of]);
       return amounts.indexOf(Math.max(...amounts));
     };
-    this.link.report({ is: 'measured', largest: positionOfMost('room_bytes'), withMostFiles: positionOfMost('files') });
+    const [largest, withMostFiles] = [positionOfMost('room_bytes'), positionOfMost('files')];
+    const length_bytes = measured.reduce((sum, { now }) => sum + now.length_bytes, 0);
+    this.link.report({ is: 'measured', largest, withMostFiles, length_bytes });
     out.begin('growth');
     for (const { before, now } of measured)
       out.number(Math.round(now.room_bytes - before.room_bytes)).number(Math.round(now.files - before.files));

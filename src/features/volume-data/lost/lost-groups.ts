@@ -6,7 +6,8 @@ import type { Node, Volume } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import { nameOfVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
-import { groupsOn, type MovingGroup } from '../changes/group.js';
+import { groupOfVolume, groupsOn, type MovingGroup } from '../changes/group.js';
+import { isRestorablePath } from './stranded-directories.js';
 
 /** Volumes with the current data of replicas that no node can give them. */
 export interface LostGroup {
@@ -29,7 +30,8 @@ export function lostGroups(view: View): LostGroup[] {
     if (node === undefined) return [];
     const [cause, lost] = [causeOf(view, node), new Set(volumes.map(nameOfVolume))];
     const changing = changes.filter(({ FromNodeID }) => FromNodeID === id).flatMap(volumeNamesOf);
-    return groupsOn(view, id)
+    const paths = [...lost].filter((name) => isRestorablePath(view, id, name));
+    return [...groupsOn(view, id), ...paths.map((name) => groupOfVolume(view, id, name))]
       .map((group) => ({ node, group, names: group.names.filter((name) => lost.has(name)), cause }))
       .filter(({ group, names }) => names.length > 0 && !group.names.some((name) => changing.includes(name)));
   });

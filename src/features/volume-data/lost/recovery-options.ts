@@ -16,7 +16,7 @@ import { backupLabels, isFolder } from '../backups/labels.js';
 import { isComplete } from '../standby/standby-objects.js';
 import type { LostGroup } from './lost-groups.js';
 import { unconfirmedWriters } from './lost-source.js';
-import { strandedDirectories, unpinCommand } from './stranded-directories.js';
+import { pathRestoreCommand, strandedDirectories, unpinCommand } from './stranded-directories.js';
 
 /** A way to go on without lost volumes. `action` completes "to …", and does not change with the time. */
 export interface RecoveryOption {
@@ -187,18 +187,16 @@ export class RecoveryOptions {
 
   #onto(target: Node | undefined, action: string, command: string): RecoveryOption {
     const updates = this.#constraintUpdates(this.#services, target);
-    const stranded = this.lost.group.uses
-      .filter(({ ServiceName }) =>
-        this.#services.some((one) => one.Spec?.Name === ServiceName && this.isVisible(stackOf(one))),
-      )
-      .flatMap((use) =>
-        target?.ID === this.lost.node.ID
-          ? []
-          : strandedDirectories(this.view, this.lost.node.ID, use).map((path) => ({ path, use })),
-      );
-    const paths = [...new Set(stranded.map(({ path }) => path))];
+    const { view, lost } = this;
+    const stranded = (target?.ID === lost.node.ID ? [] : strandedDirectories(view, lost.node.ID, lost.group)).filter(
+      ({ serviceName }) => this.#services.some((one) => one.Spec?.Name === serviceName && this.isVisible(stackOf(one))),
+    );
+    const paths = [...new Set(stranded.flatMap(({ path, isSaved }) => (isSaved ? [] : path)))];
     const without = paths.length > 0 ? `, without the data in ${joinedNames(paths, 'and')}` : '';
-    updates.push(...new Set(stranded.map(({ use }) => unpinCommand(this.view, use.ServiceName))));
+    const steps = stranded.map(({ path, serviceName, isSaved }) =>
+      isSaved ? pathRestoreCommand(view, path, lost.node, target) : unpinCommand(view, serviceName),
+    );
+    updates.push(...new Set(steps));
     const isPartial = this.lost.names.length < this.lost.group.names.length;
     return {
       action: `${action}${without}${isPartial ? ", which also rolls back the task's other volumes" : ''}`,

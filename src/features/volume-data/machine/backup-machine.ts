@@ -58,7 +58,7 @@ export interface BackupMachine {
 }
 
 export type BackupFinding = Partial<
-  Pick<VolumeWorkStatus, 'Damage' | 'Output' | 'Warning' | 'Files' | 'Snapshots' | 'IsUndecided'>
+  Pick<VolumeWorkStatus, 'Damage' | 'Output' | 'Warning' | 'Files' | 'Snapshots' | 'IsUndecided' | 'IsOnOwnDisk'>
 >;
 
 /** One work's use of a repository. */

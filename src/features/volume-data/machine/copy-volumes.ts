@@ -25,6 +25,7 @@ const removalTimeout_ms = 1_800_000;
 
 export type EngineVolume = Pick<Docker.VolumeInspectInfo, 'Name' | 'Driver' | 'Options' | 'Mountpoint'>;
 type VolumeList = { Volumes: EngineVolume[] | null };
+type ContainerMount = Docker.ContainerInfo['Mounts'][number];
 type NewVolume = Pick<VolumeDescription, 'Name' | 'Driver' | 'Options' | 'Labels'>;
 
 export interface HostDirectory {
@@ -157,9 +158,12 @@ export class CopyVolumes {
     await Promise.all(names.map((name) => this.remove(name).catch(ignoreStatuses(409))));
   }
 
-  async users(volumes: readonly string[]): Promise<(VolumeUser & { id: string; isPaused: boolean })[]> {
+  async users(
+    volumes: readonly string[],
+    { mustWrite = false } = {},
+  ): Promise<(VolumeUser & { id: string; isPaused: boolean })[]> {
     if (volumes.length === 0) return [];
-    return (await this.#containersWith(volumes))
+    return (await this.#containersWith(volumes, mustWrite))
       .filter((container) => !isCopier(container))
       .map(({ Id, Names, Labels, State }) => ({
         id: Id,
@@ -171,16 +175,17 @@ export class CopyVolumes {
   }
 
   /** Those that mount one of the volumes, or may write inside one of the directories. */
-  async #containersWith(names: readonly string[]): Promise<Docker.ContainerInfo[]> {
+  async #containersWith(names: readonly string[], mustWrite: boolean): Promise<Docker.ContainerInfo[]> {
     const [volume, directories] = [this.engineNames(names), this.directories(names)];
     const query = { all: true, filters: JSON.stringify(directories.length === 0 ? { volume } : {}) };
     const found = await this.engine.request<Docker.ContainerInfo[]>('a list', 'GET', '/containers/json', { query });
-    if (directories.length === 0) return found;
+    const isOfVolume = ({ Name = '', RW }: ContainerMount) => volume.includes(Name) && (RW || !mustWrite);
+    if (directories.length === 0) return mustWrite ? found.filter(({ Mounts }) => Mounts?.some(isOfVolume)) : found;
     const { Volumes } = await this.engine.request<VolumeList>('a list of volumes', 'GET', '/volumes');
     const bound = new Map(Volumes?.map((one) => [one.Name, boundDirectoryOf({ ...one, Options: one.Options ?? {} })]));
-    const isUse = ({ Name = '', Source, RW }: Docker.ContainerInfo['Mounts'][number]) =>
-      volume.includes(Name) || (RW && directories.some(({ path }) => isPathWithin(bound.get(Name) ?? Source, path)));
-    return found.filter(({ Mounts }) => Mounts?.some(isUse));
+    const isOfDirectory = ({ Name = '', Source, RW }: ContainerMount) =>
+      RW && directories.some(({ path }) => isPathWithin(bound.get(Name) ?? Source, path));
+    return found.filter(({ Mounts }) => Mounts?.some((mount) => isOfVolume(mount) || isOfDirectory(mount)));
   }
 
   /** Their anonymous volumes stay: one that has not moved may have the only copy of some data. */

@@ -88,7 +88,7 @@ export interface TransferRequest {
   /** As in BackupOrder. */
   excluded?: readonly string[];
   /** With positions in `volumes`. */
-  onMeasured?(found: { largest: number; withMostFiles: number }): void;
+  onMeasured?(found: { largest: number; withMostFiles: number; length_bytes: number }): void;
   /** Bytes a second; 0: no limit. */
   rate: number;
 }

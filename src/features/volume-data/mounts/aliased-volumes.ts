@@ -1,9 +1,10 @@
 import { hostDirectoriesOf, kindsOf, managedDirectoriesOf } from '../../../manager/volumes/host-directories.js';
 import { stackOf } from '../../../model/service/stack-label.js';
-import type { VolumeDescription, VolumeWork } from '../../../model/types.js';
+import type { ServiceSpec, VolumeDescription, VolumeWork } from '../../../model/types.js';
 import { directoryVolumeName, isDirectoryName } from '../../../model/volume/aliases.js';
 import { volumeDirectoriesLabel } from '../../../model/volume/directories.js';
 import type { View } from '../../../store/view.js';
+import { backedUpPathsOf, unlistedPathNamed } from '../backups/host-paths.js';
 import { directoryAlias, recordedProjectDirectory } from './project-directories.js';
 
 /** The path that an admin's label or a project gives a directory's name. A stack has only the directories of its own services. */
@@ -16,7 +17,16 @@ export function labelledDirectory(view: View, name: string, stack = ''): string 
   );
 }
 
-/** The directories that keep the service on its node, and that no backup, copy or move includes. */
+/** Also of the paths that only backups and restores include. */
+export const directoryNamed = (view: View, name: string, stack = ''): string | undefined =>
+  labelledDirectory(view, name, stack) ?? unlistedPathNamed(view, name, stack);
+
+export const savedPathsOf = (view: View, spec: ServiceSpec | null | undefined): string[] => [
+  ...managedDirectoriesOf(view, spec),
+  ...backedUpPathsOf(view, spec),
+];
+
+/** The directories that keep the service on its node, and that no copy or move includes. */
 export const unmanagedDirectoriesOf = (view: View, serviceName: string): string[] =>
   hostDirectoriesOf(view, view.byName('Service', serviceName)?.Spec).flatMap(({ path, isManaged }) =>
     isManaged ? [] : path,
@@ -27,15 +37,15 @@ export const isUnmanagedDirectory = (view: View, name: string): boolean =>
   isDirectoryName(name) && labelledDirectory(view, name) === undefined;
 
 /** The place of a removed service's directory stays on record, but the permission to read it has ended. */
-export function directoryObstacle(view: View, name: string, stack = ''): string | undefined {
-  if (!isDirectoryName(name) || labelledDirectory(view, name, stack)) return undefined;
+export function directoryObstacle(view: View, name: string, stack = '', pathOf = directoryNamed): string | undefined {
+  if (!isDirectoryName(name) || pathOf(view, name, stack)) return undefined;
   const services = stack === '' ? 'no service' : `no service of the stack ${stack}`;
   return `${name} is a host directory that ${services} has in its label ${volumeDirectoriesLabel}: deploy the service with that label first`;
 }
 
-/** For a volume that is to be replaced. The path comes from an admin's label, as anybody with the password can write a snapshot. */
+/** For a volume that is to be replaced. The path comes from a service, as anybody with the password can write a snapshot. */
 export function withDirectory(view: View, volume: VolumeDescription): VolumeDescription {
-  const Directory = labelledDirectory(view, volume.Name);
+  const Directory = directoryNamed(view, volume.Name);
   return Directory ? { ...volume, Alias: directoryAlias(view, Directory) } : volume;
 }
 

@@ -33,6 +33,7 @@ import { volumeNamesOf } from '../../../model/volume/copies.js';
 import { hostMountsOf } from '../../../model/volume/host-mounts.js';
 import { nameOfVolume } from '../../../model/volume/storage.js';
 import type { Change, View } from '../../../store/view.js';
+import { backedUpPathsOf } from '../backups/host-paths.js';
 import { backupLabels, optedOut } from '../backups/labels.js';
 import { liveTasksOf, replicaName } from '../changes/group.js';
 import { workOf } from '../changes/progress.js';
@@ -41,7 +42,7 @@ import { inheritVolumes } from './inherit-volumes.js';
 import { isLastRecord, updateDirectoryAliases } from './project-directories.js';
 import { justRemovedServices, recordingSteps } from './record-contents.js';
 import { retireLeftovers, retireVolumes } from './retire-volumes.js';
-import { hasBackupsOrCopies, implicitLocations, type MountPlan, volumeAt } from './track-mounts.js';
+import { hasBackupsOrCopies, implicitLocations, type MountPlan, trackUnplacedPaths, volumeAt } from './track-mounts.js';
 
 /** A dry run has no nodes that would report volumes. */
 export const createMountController: FeatureController = ({ monotonic_ms }) => monotonic_ms && new MountController();
@@ -72,6 +73,7 @@ export class MountController implements Controller {
     for (const step of [
       ...recordingSteps(planning).map((step) => forEach([...services, ...removed], step)),
       forEach(services, (service) => inheritVolumes(view, service)),
+      () => services.flatMap((service) => trackUnplacedPaths(planning, service)),
       retireVolumes,
       updateDirectoryAliases,
       updateLocations,
@@ -138,7 +140,8 @@ function mayNeedAlias(view: View, task: Task): boolean {
   const { ID, NodeID, ServiceID, KeptVolumes } = task;
   const stack = view.get('Service', ServiceID)?.Spec?.Labels[stackLabel];
   if (stack && namedVolumesOf(view, task).some(({ volume }) => (volume?.Owner?.Stack || stack) !== stack)) return true;
-  if (KeptVolumes || hostDirectoriesOf(view, view.get('Service', ServiceID)?.Spec).length > 0) return true;
+  const spec = view.get('Service', ServiceID)?.Spec;
+  if (KeptVolumes || hostDirectoriesOf(view, spec).length + backedUpPathsOf(view, spec).length > 0) return true;
   return [...view.volumesOfNode(NodeID)].some(({ Description }) => Description?.Anonymous?.TaskID === ID);
 }
 
@@ -260,7 +263,12 @@ function removeUnusedAliases({ view }: MountPlan): OperationInit[] {
     if (located.has(volume) || volume.SupersededBy) return true;
     if (volume.IsGivenUp)
       return inPlace.some((copy) => copy.NodeID === volume.NodeID && volumeNamesOf(copy).includes(name));
-    return changing.has(name) || (!volume.IsUnwritten && managed.has(volume.Description!.Alias!.Directory));
+    const { Directory } = volume.Description!.Alias!;
+    const savesIt = (one: Service) =>
+      stackOf(one) === volume.Owner?.Stack && backedUpPathsOf(view, one.Spec).includes(Directory);
+    return (
+      changing.has(name) || (!volume.IsUnwritten && (managed.has(Directory) || [...view.list('Service')].some(savesIt)))
+    );
   };
   return aliases.filter((volume) => !isUsed(volume)).map(removeVolume);
 }

@@ -1,30 +1,19 @@
 import { posix } from 'node:path';
 import { hostPathOn, managedDirectoriesOf } from '../../../manager/volumes/host-directories.js';
-import { backupsOfVolume } from '../../../manager/volumes/lost-data.js';
 import { futureTask } from '../../../manager/volumes/service-data.js';
 import { volumePlacementLabel, volumePlacementOf } from '../../../model/service/local-volumes.js';
 import { isGlobal } from '../../../model/service/service-mode.js';
-import { stackOf } from '../../../model/service/stack-label.js';
-import { isDesiredUp } from '../../../model/task/task-states.js';
-import { joinedNames } from '../../../model/text.js';
-import type { Service, ServiceSpec, Task, VolumeUse } from '../../../model/types.js';
+import type { ServiceSpec, Task, VolumeUse } from '../../../model/types.js';
 import { directoryVolumeName } from '../../../model/volume/aliases.js';
-import {
-  cleanPath,
-  isPathWithin,
-  labelledDirectoriesOf,
-  volumeDirectoriesLabel,
-} from '../../../model/volume/directories.js';
+import { isPathWithin, labelledDirectoriesOf, volumeDirectoriesLabel } from '../../../model/volume/directories.js';
 import { hostMountsOf } from '../../../model/volume/host-mounts.js';
 import type { View } from '../../../store/view.js';
-import { backupLabels } from '../backups/labels.js';
+import { coveredPathsOf } from '../backups/host-paths.js';
+import { savedPathsOf } from './aliased-volumes.js';
 import { dataFileAdvice } from './host-files.js';
-import { heirOfVolume } from './inherit-volumes.js';
 import { latestTasksOf, stableNameOf, type WritableMount, writableMountsOf } from './writable-mounts.js';
 
 type Replica = Pick<VolumeUse, 'ServiceName' | 'Slot'>;
-
-const coveredPathsOf = ({ Labels }: ServiceSpec) => backupLabels.covers.read(Labels)?.split(',').map(cleanPath) ?? [];
 
 /** The writable mounts of the task whose data is in none of the volumes `names`. */
 export function leftOutMounts(view: View, task: Task, names: readonly string[]): WritableMount[] {
@@ -56,26 +45,26 @@ export function leftOutWarnings(
   return [...new Set(warnings)];
 }
 
-/** The writable mounts that backups and copies of a service with this spec leave out. */
-export function unmanagedMounts(view: View, spec: ServiceSpec): WritableMount[] {
+/** The writable mounts that copies of a service with this spec leave out. */
+function unmanagedMounts(view: View, spec: ServiceSpec): WritableMount[] {
   if (!spec.TaskTemplate?.ContainerSpec?.Mounts.length) return [];
   const names = managedDirectoriesOf(view, spec).map(directoryVolumeName);
   const service = view.byName('Service', spec.Name);
   const [latest] = service ? latestTasksOf(view, service).values() : [];
   const task = { ...futureTask(spec, 1), NodeID: latest?.NodeID ?? '' };
-  const isCovered = ({ isFile, target }: WritableMount) => isFile && coveredPathsOf(spec).includes(target);
+  const isCovered = ({ isFile, target }: WritableMount) => isFile && coveredPathsOf(spec.Labels).includes(target);
   return leftOutMounts(view, task, names).filter((mount) => mount.kind !== 'named' && !isCovered(mount));
 }
 
 /** The targets of SQLite databases that are backed up as single files. Their journals lie beside them in the container, where the mount does not reach. */
 export function databasesWithoutJournal(view: View, spec: ServiceSpec): string[] {
-  const databases = managedDirectoriesOf(view, spec).filter((path) =>
+  const databases = savedPathsOf(view, spec).filter((path) =>
     [...view.volumesNamed(directoryVolumeName(path))].some(({ NodeID }) => hostPathOn(view, NodeID, path)?.IsSQLite),
   );
   return hostMountsOf(spec.TaskTemplate)
     .filter(
       ({ path, target, isWritable }) =>
-        isWritable && databases.includes(path) && !coveredPathsOf(spec).includes(target),
+        isWritable && databases.includes(path) && !coveredPathsOf(spec.Labels).includes(target),
     )
     .map(({ target }) => target);
 }
@@ -83,47 +72,23 @@ export function databasesWithoutJournal(view: View, spec: ServiceSpec): string[]
 export const leftOutOfSpec = (view: View, operation: string, spec: ServiceSpec): string[] =>
   unmanagedMounts(view, spec).map((mount) => leftOutWarning(operation, spec, mount));
 
-/** What the spec does not show: backups lack the volumes of other stacks. */
-export function leftOutOfTasks(view: View, service: Service): string[] {
-  const [spec, stack] = [service.Spec!, stackOf(service)];
-  const isLeftOut = ({ NodeID }: Task, { kind, source }: WritableMount) => {
-    const isDirectory = managedDirectoriesOf(view, spec).includes(source);
-    if (stack === '' || (kind !== 'named' && !isDirectory)) return false;
-    const name = isDirectory ? directoryVolumeName(source) : source;
-    const volume = view.volumeOn(NodeID, name);
-    if (!volume?.Owner || volume.Owner.Stack === stack || heirOfVolume(view, volume) === stack) return false;
-    return !backupsOfVolume(view, NodeID, name).some(({ Location }) => Location);
-  };
-  const warnings = [...latestTasksOf(view, service).values()].filter(isDesiredUp).flatMap((task) =>
-    writableMountsOf(view, task)
-      .filter((mount) => isLeftOut(task, mount))
-      .map((mount) => `${leftOutWarning('the backup', spec, mount)} (it does not belong to this stack)`),
-  );
-  return [...new Set(warnings)];
-}
-
-/** A dump stands for the data of one mount, but hardly for that of several. Only a `task` that has run has anonymous volumes. */
-export function dumpWarnings(view: View, spec: ServiceSpec, task = futureTask(spec, 1)): string[] {
+/** The mounts that a dump may lack: it stands for the data of one mount, but hardly for that of several. Only a `task` that has run has anonymous volumes. */
+export function undumpedMounts(view: View, spec: ServiceSpec, task: Task): WritableMount[] {
   const mounts = writableMountsOf(view, task).filter(
     (one, _, all) =>
       one.kind !== 'anonymous' || !all.some((other) => other !== one && isPathWithin(one.target, other.target)),
   );
-  const names = mounts
-    .filter(({ target }) => !coveredPathsOf(spec).includes(target))
-    .map(({ kind, source, target }) => `${kind === 'anonymous' ? 'an anonymous volume' : source} at ${target}`);
-  if (mounts.length < 2 || names.length === 0) return [];
-  return [
-    `the backup of ${spec.Name} has only the output of its command, and leaves out the files of ${joinedNames(names, 'and')}`,
-  ];
+  return mounts.length < 2 ? [] : mounts.filter(({ target }) => !coveredPathsOf(spec.Labels).includes(target));
 }
 
 export { futureTask };
 
-export function leftOutWarning(
-  operation: string,
-  { Name, Labels, Mode }: Pick<ServiceSpec, 'Name' | 'Labels'> & Partial<ServiceSpec>,
-  { kind, source, target, isFile }: WritableMount,
-): string {
+type NamedSpec = Pick<ServiceSpec, 'Name' | 'Labels'> & Partial<ServiceSpec>;
+
+export const leftOutWarning = (operation: string, spec: NamedSpec, mount: WritableMount): string =>
+  `${operation} leaves out ${mount.target} of ${spec.Name}: ${describeLeftOut(spec, mount)}`;
+
+export function describeLeftOut({ Labels, Mode }: NamedSpec, { kind, source, isFile }: WritableMount): string {
   const isManaged = labelledDirectoriesOf(Labels).some((path) => isPathWithin(source, path));
   const why = isGlobal(Mode)
     ? ' (a global service)'
@@ -140,5 +105,5 @@ export function leftOutWarning(
         : `the host path ${source}${advice}`,
     driver: `the volume ${source}, which has a driver or options`,
   };
-  return `${operation} leaves out ${target} of ${Name}: ${what[kind]}${why}`;
+  return what[kind] + why;
 }

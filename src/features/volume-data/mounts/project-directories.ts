@@ -1,6 +1,7 @@
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { hasSucceeded } from '../../../manager/volumes/former-parents.js';
-import { hostPathOn, managedDirectoriesOf, specsByPath } from '../../../manager/volumes/host-directories.js';
+import { hostPathOn, kindsOf, managedDirectoriesOf, specsByPath } from '../../../manager/volumes/host-directories.js';
+import { shownPathOf } from '../../../manager/volumes/shown-text.js';
 import type {
   OperationInit,
   ServiceSpec,
@@ -14,6 +15,7 @@ import { isPathWithin } from '../../../model/volume/directories.js';
 import { hostMountsOf } from '../../../model/volume/host-mounts.js';
 import { projectPathOf } from '../../../model/volume/project-mounts.js';
 import type { View } from '../../../store/view.js';
+import { unlistedPathNamed } from '../backups/host-paths.js';
 import { isDataFile } from './host-files.js';
 
 /** The alias of a host directory. That of a project directory stays on record when its stack is removed, so it still counts as a volume. */
@@ -27,8 +29,9 @@ export function directoryAlias(view: View, Directory: string): VolumeAlias {
     specs.length === 0 || (awaitsParent && !managing.has(Directory))
       ? [recordedProjectDirectory(view, directoryVolumeName(Directory))?.ProjectPath]
       : specs.flatMap((spec) => projectPathsOf(view, spec, Directory));
-  if (!ProjectPath) return { Volume: '', Directory };
-  return { Volume: '', Directory, ProjectPath, ...(isSingleFile(view, Directory) && { IsFile: true }) };
+  const IsFile =
+    isSingleFile(view, Directory) && Boolean(ProjectPath || unlistedPathNamed(view, directoryVolumeName(Directory)));
+  return { Volume: '', Directory, ...(ProjectPath && { ProjectPath }), ...(IsFile && { IsFile }) };
 }
 
 /** The node with the data outranks others. Reports end with the last service that mounts the path. */
@@ -36,7 +39,9 @@ function isSingleFile(view: View, path: string): boolean {
   const name = directoryVolumeName(path);
   const homes = [...view.volumesNamed(name)].filter(({ IsGivenUp }) => !IsGivenUp);
   if (homes.some(({ NodeID }) => hostPathOn(view, NodeID, path)?.Kind === 'directory')) return false;
-  return isDataFile(view, path) || recordedProjectDirectory(view, name)?.IsFile === true;
+  return (
+    isDataFile(view, path) || kindsOf(view, path).has('file') || recordedProjectDirectory(view, name)?.IsFile === true
+  );
 }
 
 function projectPathsOf(view: View, spec: ServiceSpec, directory: string): string[] {
@@ -63,9 +68,9 @@ export function updateDirectoryAliases({ view }: { view: View }): OperationInit[
   });
 }
 
-/** By name, for those that are project directories. */
+/** By name, for the directories that no label lists. */
 export function projectHostPaths(view: View, names: readonly string[]): Record<string, string> {
-  const entries = names.map((name) => [name, recordedProjectDirectory(view, name)?.Directory]);
+  const entries = names.map((name) => [name, shownPathOf(view, name)]);
   return Object.fromEntries(entries.filter(([, path]) => path));
 }
 

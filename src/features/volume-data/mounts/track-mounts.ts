@@ -1,8 +1,14 @@
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { replicaOf } from '../../../manager/volumes/changes.js';
-import { hostDirectoriesOf, usesDirectory } from '../../../manager/volumes/host-directories.js';
+import { hostDirectoriesOf, hostPathOn, usesDirectory } from '../../../manager/volumes/host-directories.js';
 import { hasOtherMountAt } from '../../../manager/volumes/implicit-mounts.js';
-import { dataOfTask, volumeLocationID, volumeOfData, writeLocation } from '../../../manager/volumes/replica-data.js';
+import {
+  dataOfTask,
+  hasRun,
+  volumeLocationID,
+  volumeOfData,
+  writeLocation,
+} from '../../../manager/volumes/replica-data.js';
 import { contentsOfVolume } from '../../../manager/volumes/service-data.js';
 import { stackLabel, stackOf } from '../../../model/service/stack-label.js';
 import type {
@@ -24,11 +30,12 @@ import {
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import { nameOfVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
+import { backedUpPathsOf, usesPath } from '../backups/host-paths.js';
 import { backupLabelsOf } from '../backups/settings.js';
 import { copiesAskedBy } from '../standby/settings.js';
 import { hasWorkEnded } from '../work/states.js';
 import { directoryAlias } from './project-directories.js';
-import { latestTasksOf, stableNameOf, type WritableMount, writableMountsOf } from './writable-mounts.js';
+import { isCurrentTask, latestTasksOf, stableNameOf, type WritableMount, writableMountsOf } from './writable-mounts.js';
 
 /** A copy's volume has a prefix too, and is a directory, whose name has at most 255 bytes. */
 const nameLength_max = 200;
@@ -66,6 +73,29 @@ export function trackMounts(planning: MountPlan, service: Service, hasAnonymous:
       .filter(({ contents }) => hasData || (contents && !(mayOverlap && ['unknown', 'empty'].includes(contents))))
       .flatMap((mount) => trackMount(planning, service, task, mount));
   });
+}
+
+/** Gives a `Volume` to the paths that backups include, but that keep no replica on its node. Only the node's report tells whether one is a file. */
+export function trackUnplacedPaths({ view, newID }: MountPlan, service: Service): OperationInit[] {
+  const [{ Spec }, Stack] = [service, stackOf(service)];
+  const paths = backedUpPathsOf(view, Spec).filter(
+    (path) => !hostDirectoriesOf(view, Spec).some((one) => one.path === path),
+  );
+  return paths.flatMap((path) => {
+    const Description = aliasedVolume(directoryVolumeName(path), Stack, directoryAlias(view, path));
+    return [...view.tasksOfService(service.ID)]
+      .filter((task) => hasRun(task) && isCurrentTask(view, task) && usesPath(task, path))
+      .filter(
+        ({ NodeID }) =>
+          view.get('Node', NodeID) && hostPathOn(view, NodeID, path) && !view.volumeOn(NodeID, Description.Name),
+      )
+      .map(({ NodeID }) => ({ Action: 'create', Volume: { ID: newID(), NodeID, Description, Owner: { Stack } } }));
+  });
+}
+
+function aliasedVolume(Name: string, stack: string, Alias: VolumeAliasInit) {
+  const Labels: Record<string, string> = stack === '' ? {} : { [stackLabel]: stack };
+  return { Name, Driver: 'local', Scope: 'local', Labels, Alias };
 }
 
 /** Whether the task's anonymous volume can get a name of its replica. */
@@ -115,8 +145,7 @@ function trackMount(planning: MountPlan, service: Service, task: Task, mount: Tr
   const location = writeLocation(view, { replica, source, nodeID: NodeID, isLocal: true, index });
   const Stack = stackOf(service);
   const Owner = known?.Owner?.ServiceName ? known.Owner : { Stack, ServiceName, Slot };
-  const Labels: Record<string, string> = Owner.Stack === '' ? {} : { [stackLabel]: Owner.Stack };
-  const Description = Alias ? { Name, Driver: 'local', Scope: 'local', Labels, Alias } : known?.Description;
+  const Description = Alias ? aliasedVolume(Name, Owner.Stack, Alias) : known?.Description;
   const generation = Alias?.Directory && recorded?.NodeID === '' && { Generation: view.index }; // after an empty start
   if (known === undefined)
     return [location, { Action: 'create', Volume: { ID: newID(), NodeID, Description, Owner, ...generation } }];

@@ -3,7 +3,7 @@ import type { Random } from '../../../model/random.js';
 import type { LostDataInfo, Recovery, RecoveryInfo } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { shortSnapshotID } from '../backups/labels.js';
-import { labelledDirectory } from '../mounts/aliased-volumes.js';
+import { directoryNamed } from '../mounts/aliased-volumes.js';
 import { nextStep } from './controller.js';
 import { awaitsPathReports, missingMountAdvice } from './missing-mounts.js';
 import { restoreProgress } from './progress.js';
@@ -15,7 +15,7 @@ export function describeRecovery(view: View, recovery: Recovery, now: number, ra
   for (const data of recovery.Data) {
     const { Name: From, Replacement } = Nodes.find(({ ID }) => ID === data.NodeID)!;
     const change = view.get('VolumeChange', data.ChangeID);
-    const Volumes = data.Volumes.map((name) => labelledDirectory(view, name) ?? name);
+    const Volumes = data.Volumes.map((name) => directoryNamed(view, name) ?? name);
     // Replicas whose volumes have one name cannot share a machine.
     const isTaken = Data.some((one) => one.To === Replacement && one.Volumes.some((name) => Volumes.includes(name)));
     const To = change ? nodeNameByID(view, change.ToNodeID) : isTaken ? 'another machine' : Replacement;

@@ -28,7 +28,7 @@ export function holdUnsafeServices(view: View, { Data }: Recovery): OperationIni
     const NodeID = [...view.tasksOfService(service.ID)].findLast((task) => task.NodeID !== '')?.NodeID ?? '';
     const task = { ...futureTask(spec, 1), NodeID };
     const reasons = [
-      ...leftOutReasons(view, spec, task),
+      ...leftOutReasons(view, spec, task, Data),
       ...volumeReasons(view, task, Data),
       ...globalReasons(view, spec, task, Data),
       ...anonymousReasons(view, service),
@@ -38,10 +38,11 @@ export function holdUnsafeServices(view: View, { Data }: Recovery): OperationIni
   });
 }
 
-function leftOutReasons(view: View, spec: ServiceSpec, task: Task): string[] {
-  const names = managedDirectoriesOf(view, spec)
-    .map(directoryVolumeName)
-    .filter((name) => [...view.volumesNamed(name)].length > 0);
+function leftOutReasons(view: View, spec: ServiceSpec, task: Task, lost: readonly LostData[]): string[] {
+  const names = [
+    ...managedDirectoriesOf(view, spec).map(directoryVolumeName),
+    ...lost.flatMap(({ Services, Volumes }) => (Services.includes(spec.Name) ? Volumes : [])),
+  ].filter((name) => [...view.volumesNamed(name)].length > 0);
   const mayBeEmpty = (target: string) =>
     isGlobal(spec.Mode) || hostMountsOf(task.Spec).some((mount) => mount.target === target && isUnpinned(spec, mount));
   return leftOutMounts(view, task, names).flatMap(({ kind, source, target }) => {

@@ -8,6 +8,7 @@ import { isPathWithin } from '../../../model/volume/directories.js';
 import { type HostMount, hostMountsOf, isUnpinned } from '../../../model/volume/host-mounts.js';
 import { isExternalVolume } from '../../../model/volume/requests.js';
 import type { View } from '../../../store/view.js';
+import { directoryNamed } from '../mounts/aliased-volumes.js';
 import { isStillLost } from './progress.js';
 
 // What tasks mount that is in no backup, and for which no service is held: placement waits until a node has it.
@@ -18,6 +19,9 @@ const readyNodes = (view: View) => [...view.list('Node')].filter(({ Status }) =>
 
 const wantedSpecs = (view: View) =>
   [...view.list('Service')].flatMap(({ Spec }) => (!Spec || Spec.Mode?.Replicated?.Replicas === 0 ? [] : Spec));
+
+const restoredPaths = (view: View, { Data }: Recovery) =>
+  Data.flatMap(({ Snapshot }) => Snapshot?.Volumes ?? []).flatMap((name) => directoryNamed(view, name) ?? []);
 
 /** Host files and read-only directories that a node has had. Uploads come back with the state. */
 function providedPaths(view: View, spec: ServiceSpec): string[] {
@@ -56,6 +60,7 @@ export function missingMountAdvice(view: View, recovery: Recovery): string[] {
     const nodes = homes.length > 0 ? homes : allowed;
     const where = nodes.length > 0 ? abbreviatedNodeList(nodes) : 'the new machine';
     const paths = providedPaths(view, spec)
+      .filter((path) => !restoredPaths(view, recovery).some((one) => isPathWithin(path, one)))
       .filter((path) => !nodes.some(({ ID }) => hasContent(hostPathOn(view, ID, path))))
       .map(
         (path) =>
@@ -73,9 +78,13 @@ export function missingMountAdvice(view: View, recovery: Recovery): string[] {
 }
 
 /** For the read-only mounts that tasks do not wait for, because no node had reported them. */
-export function unguardedPathWarnings(view: View): string[] {
+export function unguardedPathWarnings(view: View, recovery: Recovery): string[] {
   return wantedSpecs(view).flatMap((spec) => {
-    const guarded = [...hostDirectoriesOf(view, spec).map(({ path }) => path), ...providedPaths(view, spec)];
+    const guarded = [
+      ...hostDirectoriesOf(view, spec).map(({ path }) => path),
+      ...providedPaths(view, spec),
+      ...restoredPaths(view, recovery),
+    ];
     return hostMountsOf(spec.TaskTemplate)
       .filter(
         ({ path, isWritable, upload }) => !isWritable && !upload && !guarded.some((one) => isPathWithin(path, one)),

@@ -19,13 +19,15 @@ import type { View } from '../../../store/view.js';
 import { accessTo } from '../backups/access.js';
 import { contentWarnings } from '../backups/content-warnings.js';
 import { isGlobalSubject } from '../backups/global-services.js';
+import { isHostPathBackup } from '../backups/host-paths.js';
 import { backupLabels } from '../backups/labels.js';
 import { isOfCluster, ownerInSeries, seriesOf } from '../backups/series.js';
 import { backupLabelsOf, clusterRepository, settingsOf } from '../backups/settings.js';
 import { findImageSnapshot } from '../backups/state-snapshots.js';
 import { preferredSnapshots, snapshotTitle, snapshotWarnings } from '../backups/suspect-snapshots.js';
-import { liveTasksOf, replicaName } from '../changes/group.js';
+import { liveTasksOf, replicaName, usesOfPath } from '../changes/group.js';
 import { type LostGroup, lostGroups } from '../lost/lost-groups.js';
+import { isUnmanagedDirectory } from '../mounts/aliased-volumes.js';
 import { leftOutWarnings } from '../mounts/left-out.js';
 import { projectHostPaths } from '../mounts/project-directories.js';
 import { shownVolumes } from '../move-words.js';
@@ -73,7 +75,7 @@ export function resumedRecovery(view: View, recovery: Recovery, pairs: readonly 
 /** Chooses a snapshot for each group of volumes, and adds to `warnings` what stays behind. `view`: with all nodes down. */
 export async function findLostData(view: View, reader: RepositoryReader, warnings: string[]): Promise<LostData[]> {
   const found: LostData[] = [];
-  for (const lost of lostGroups(view)) {
+  for (const lost of lostGroups(view).filter(({ names }) => !isUnmanagedDirectory(view, names[0]!))) {
     const { node, group, names: Volumes } = lost;
     const Services = [...new Set(group.uses.map(({ ServiceName }) => ServiceName))];
     const isScheduled = Volumes.some((name) => backupsOfVolume(view, node.ID, name).some(({ Location }) => Location));
@@ -99,19 +101,22 @@ export async function findLostData(view: View, reader: RepositoryReader, warning
   const replicas = [...view.list('Task')].filter(({ DesiredState }) => DesiredState === 'running');
   const covered = [
     ...found.flatMap(({ Snapshot, Volumes }) => Snapshot?.Volumes ?? Volumes),
-    ...globalBackups(view).flatMap(({ Volumes }) => Volumes),
+    ...nodeBackups(view).flatMap(({ Volumes }) => Volumes),
   ];
   warnings.push(...leftOutWarnings(view, 'the restore', replicas, covered));
   return found;
 }
 
-const globalBackups = (view: View) =>
+/** Of the volumes of global services, and of unlisted host paths. */
+const nodeBackups = (view: View) =>
   [...view.list('VolumeBackup')].filter(
-    (one) => isGlobalSubject(one) && one.LastGood && view.byName('Service', one.ServiceName),
+    (one) =>
+      (isHostPathBackup(one) ? one.Location : isGlobalSubject(one) && one.LastGood) &&
+      view.byName('Service', one.ServiceName),
   );
 
 /** A machine that replaces several nodes gets the volumes of one: of the node with its name, if there is one. */
-export async function findGlobalData(
+export async function findNodeData(
   view: View,
   reader: RepositoryReader,
   { Nodes, Data }: Recovery,
@@ -121,34 +126,30 @@ export async function findGlobalData(
   const rank = ({ Name, Replacement }: LostNode) => Number(Name !== Replacement);
   for (const { ID: NodeID, Name, Replacement } of Nodes.toSorted((a, b) => rank(a) - rank(b))) {
     const merged = Nodes.filter((one) => one.Replacement === Replacement).map(({ ID }) => ID);
-    for (const record of globalBackups(view).filter((one) => one.NodeID === NodeID)) {
+    for (const record of nodeBackups(view).filter((one) => one.NodeID === NodeID)) {
       const taken = [...Data, ...found].filter((one) => merged.includes(one.NodeID));
       const names = record.Volumes.filter(
         (name) => !taken.some((one) => one.NodeID === NodeID && one.Volumes.includes(name)),
       );
       if (names.length === 0) continue;
       const lost = { node: nodeOrRemoved(view, NodeID)!, names, group: { names, uses: [{ ...record, Sources: [] }] } };
+      const Services = [...new Set([record, ...usesOfPath(view, NodeID, names[0]!)].map((use) => use.ServiceName))];
       const { repositories, error } = await findSnapshots(view, reader, lost, [
         ownerInSeries(seriesOf(view, record, false)),
       ]);
       const { Snapshot, doubts } = chooseNewest(view, repositories.keys(), [record.ServiceName], names);
       const skip = (why: string) =>
-        warnings.push(`${names.join(', ')} of ${record.ServiceName} on ${Name} is not restored: ${why}`);
+        warnings.push(
+          `${withHostPaths(view, names.join(', '))} of ${record.ServiceName} on ${Name} is not restored: ${why}`,
+        );
       if (Snapshot === null) skip(error ?? 'no backup was found');
       else if (Snapshot.IsDump) skip(`its snapshot ${snapshotTitle(Snapshot)} is a dump, which you have to load`);
       else if (taken.some((one) => one.Volumes.some((name) => names.includes(name))))
         skip(`${Replacement} gets that of another node. Its data stays in the snapshot ${snapshotTitle(Snapshot)}`);
       else {
         warnings.push(...doubts);
-        found.push(
-          complete('LostData', {
-            NodeID,
-            Volumes: names,
-            Services: [record.ServiceName],
-            Snapshot,
-            Repository: repositories.get(Snapshot)!,
-          }),
-        );
+        const Repository = repositories.get(Snapshot)!;
+        found.push(complete('LostData', { NodeID, Volumes: names, Services, Snapshot, Repository }));
       }
     }
   }

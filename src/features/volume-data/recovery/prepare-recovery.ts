@@ -6,7 +6,7 @@ import type { Store } from '../../../store/store.js';
 import { adoptRepository, markNodesLost, type RestoreSource } from './adapt-state.js';
 import { holdUnsafeServices } from './holds.js';
 import { unguardedPathWarnings } from './missing-mounts.js';
-import { findGlobalData, findLostData, findSavedImages, listLostNodes, withReplacements } from './plan-recovery.js';
+import { findLostData, findNodeData, findSavedImages, listLostNodes, withReplacements } from './plan-recovery.js';
 import { recoveryID } from './progress.js';
 import type { RepositoryReader } from './repository-reader.js';
 import { adoptRotatedPassword } from './rotated-password.js';
@@ -45,9 +45,9 @@ export async function prepareRecovery(
     recovery.Nodes = withReplacements(listLostNodes(store, request.hostname), request.replacements);
     apply(markNodesLost(store));
     recovery.Data = await findLostData(store, reader, Warnings);
-    recovery.Data.push(...(await findGlobalData(store, reader, recovery, Warnings)));
+    recovery.Data.push(...(await findNodeData(store, reader, recovery, Warnings)));
     apply(holdUnsafeServices(store, recovery));
-    Warnings.push(...unguardedPathWarnings(store));
+    Warnings.push(...unguardedPathWarnings(store, recovery));
   }
   if (State.Images.length > 0)
     recovery.Images = findSavedImages(store, await reader.list(request.location, request.access), State);

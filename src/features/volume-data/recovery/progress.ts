@@ -1,3 +1,4 @@
+import { isNodeUp } from '../../../manager/status/service-slots.js';
 import { isUnderWay } from '../../../manager/volumes/changes.js';
 import { nodeOrRemoved } from '../../../manager/volumes/removed-nodes.js';
 import { complete } from '../../../model/encoding/codec.js';
@@ -9,7 +10,9 @@ import { isDirectoryName } from '../../../model/volume/aliases.js';
 import type { View } from '../../../store/view.js';
 import { describeMove } from '../api/describe-move.js';
 import { historiesOfSnapshot } from '../backups/history.js';
+import { usesOfPath } from '../changes/group.js';
 import { planRestore } from '../changes/plan-replacement.js';
+import { isUnmanagedDirectory } from '../mounts/aliased-volumes.js';
 
 export const recoveryID = 'recovery';
 
@@ -23,10 +26,13 @@ interface Progress {
 export const replacementOf = (view: View, { Replacement }: LostNode): Node | undefined =>
   [...view.list('Node')].find((node) => node.Status?.State === 'ready' && nodeDisplayName(node) === Replacement);
 
-/** False once it is restored, also by hand, or given up, or its machine is back. */
-export const isStillLost = (view: View, { NodeID, Volumes }: LostData): boolean =>
-  view.get('Node', NodeID)?.Status?.State !== 'ready' &&
-  Volumes.some((name) => view.volumeOn(NodeID, name)?.IsGivenUp === false);
+/** False once it is restored, also by hand, or given up, or its machine is back; or once the replicas that used an unlisted host path run elsewhere. */
+export function isStillLost(view: View, { NodeID, Volumes, Services }: LostData): boolean {
+  const isOfReplicas =
+    isUnmanagedDirectory(view, Volumes[0]!) && !view.byName('Service', Services[0]!)?.Spec?.Mode?.Global;
+  if (isNodeUp(view, NodeID) || (isOfReplicas && usesOfPath(view, NodeID, Volumes[0]!).length === 0)) return false;
+  return Volumes.some((name) => view.volumeOn(NodeID, name)?.IsGivenUp === false);
+}
 
 export function restoreProgress(
   view: View,

@@ -4,11 +4,16 @@ import { isRehearsal, recoveryLabels } from '../../../model/recovery.js';
 import type { Problem } from '../../../model/status/report.js';
 import { joinedNames } from '../../../model/text.js';
 import type { View } from '../../../store/view.js';
-import { coverageProblems } from '../backups/cluster-coverage.js';
+import { coverageProblems, ownDiskProblems } from '../backups/cluster-coverage.js';
 import { isStillLost, recoveryID } from './progress.js';
 
 export const recoveryStatus: FeatureStatus = {
-  problems: (view) => [...recoveryProblems(view), ...heldServiceProblems(view), ...coverageProblems(view)],
+  problems: (view) => [
+    ...recoveryProblems(view),
+    ...heldServiceProblems(view),
+    ...coverageProblems(view),
+    ...ownDiskProblems(view),
+  ],
 };
 
 function* recoveryProblems(view: View): Iterable<Problem> {

@@ -2,7 +2,9 @@ import { buffer } from 'node:stream/consumers';
 import { maskKnown, plainText, secretsWithin } from '../../../model/access/mask-output.js';
 import { codeOf, messageOf, ShoalError } from '../../../model/errors.js';
 import type { BackupRepository, BackupSnapshot } from '../../../model/types.js';
+import { formatBytes } from '../../../model/units.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
+import { volumeDirectoriesLabel } from '../../../model/volume/directories.js';
 import { expiredReplacedData } from '../backups/replaced-data.js';
 import { expiredSnapshots } from '../backups/retention.js';
 import { imageSnapshotName, isClusterState, passphraseOf, stateName } from '../backups/state-snapshots.js';
@@ -17,6 +19,9 @@ import { saveImages, unneededImages } from './save-images.js';
 export const listedSnapshots_max = 300;
 const cancelCheck_ms = 1_000;
 
+/** Of a host path that no label lists. More is rather a media library than an application's data, and could fill a disk or a bucket. */
+const unasked_bytes_max = 10 * 1024 ** 3;
+
 /** Saves a consistent state of the volumes, or the output of a command, and then forgets the snapshots that are no longer to be kept. */
 export async function backUp(context: WorkContext): Promise<void> {
   const { work, report } = context;
@@ -24,9 +29,9 @@ export async function backUp(context: WorkContext): Promise<void> {
   const { Series, Command, TaskID, ExpectsRepository } = order;
   const { backups, use } = open(context, work.Repository);
   use.isDamaged = order.IsRepositoryDamaged;
-  use.onFinding = (damage) => {
-    use.isDamaged = true;
-    report(damage);
+  use.onFinding = (finding) => {
+    use.isDamaged ||= 'Damage' in finding;
+    report(finding);
   };
   // First, so that no task stands still for a backup that cannot be saved.
   // A repository that a worker created would not open with the password.
@@ -198,13 +203,23 @@ async function stage(context: WorkContext): Promise<number> {
   const peer = { nodeID: work.NodeID, address: '', name: 'this node' };
   const { Direct, Excluded: excluded } = work.Backup!;
   const volumes = stagedVolumes(volumeNamesOf(work), Direct, excluded);
-  let measured = { largest: 0, withMostFiles: 0 };
+  let measured = { largest: 0, withMostFiles: 0, length_bytes: 0 };
+  const isTooLarge = () => work.Backup!.IsUnasked && measured.length_bytes > unasked_bytes_max;
+  const onMeasured = (found: typeof measured) => {
+    measured = found;
+    if (isTooLarge()) void transfer.close();
+  };
   const request = { workID: work.ID, copyID: work.CopyID, volumes, excluded, peer, rate: work.Rate };
-  const transfer = await machine.send({ ...request, onMeasured: (found) => (measured = found) }, signal);
+  const transfer = await machine.send({ ...request, onMeasured }, signal);
   try {
     const { frozenAt_ms } = await takeConsistentState(context, transfer, volumes);
     return Math.floor(clock.now() - (clock.monotonic() - frozenAt_ms));
   } catch (error) {
+    if (isTooLarge()) {
+      report({ OversizedVolume: volumes[0]! });
+      const text = `it has more than ${formatBytes(unasked_bytes_max)}, which is too much to include unasked`;
+      throw new ShoalError('failed-precondition', `${text}: list it in the label ${volumeDirectoriesLabel}`);
+    }
     if (error instanceof SpoiledFreeze && error.isTooLong)
       report({ OversizedVolume: volumes[measured.withMostFiles]!, HasExceededPause: true });
     // A transfer to a new copy is refused only for lack of room.

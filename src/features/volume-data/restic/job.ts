@@ -54,7 +54,8 @@ export type JobTask =
   /** `passwords`: in base64. They are added to the repository, or removed from it. */
   | { is: 'prepare'; mayCreate: boolean; passwords: string[] }
   | { is: 'keys'; mayCreate: boolean; passwords: string[]; change: KeyChange['change'] }
-  | ({ is: 'save'; isDump: boolean; live: LiveVolumes } & Omit<SaveRequest, 'source'>)
+  /** `origins`: paths on the disks of the data, which the repository must not share. */
+  | ({ is: 'save'; isDump: boolean; live: LiveVolumes; origins?: string[] } & Omit<SaveRequest, 'source'>)
   | { is: 'forget'; snapshotIDs: readonly string[] }
   | { is: 'list' }
   | { is: 'read'; snapshotID: string; name: string }

@@ -10,6 +10,7 @@ import type {
   VolumeDescription,
 } from '../../../model/types.js';
 import { copyVolumeName, copyVolumeNames } from '../../../model/volume/copies.js';
+import { cleanPath, isPathWithin } from '../../../model/volume/directories.js';
 import type { EngineAccess } from '../../../worker/engine/engine-requests.js';
 import type { ProgramContainers } from '../../../worker/helper-containers/program-containers.js';
 import { ToolImages } from '../../../worker/helper-containers/tool-images.js';
@@ -89,11 +90,19 @@ export class ResticMachine implements BackupMachine {
     const staged = stagedVolumes(volumes, direct, excluded);
     const unstaged = volumes.filter((name) => !staged.includes(name));
     if (unstaged.length > 0) await this.parts.requireSources?.(unstaged, use.workID);
+    // The copy of a host directory is on the engine's disk, and the directory may be on another.
+    const directories = this.parts.volumes.directories(staged).map(({ name }) => name);
+    const originOf = (name: string) => (directories.includes(name) ? `/origins/${name}` : folderInSnapshot(name));
+    const originMounts = directories.map((name) => ({
+      ...this.parts.volumes.mountOf(name, originOf(name)),
+      ReadOnly: true,
+    }));
     const task = {
       is: 'save',
       ...request,
       isDump: !('copyID' in source),
       live: this.#selections(unstaged, excluded),
+      ...(mayShareDisk(use.location) && { origins: 'copyID' in source ? volumes.map(originOf) : [places.scratch] }),
     } as const;
     const input: Partial<JobContainer> = !('copyID' in source)
       ? {
@@ -103,7 +112,10 @@ export class ResticMachine implements BackupMachine {
               ? readCommandOutput(engine, clock, { ...source, write, signal })
               : writeInParts('data' in source ? [source.data] : source.stream, write),
         }
-      : { mounts: await this.#stagedMounts(source.copyID, staged), capabilities: ['DAC_OVERRIDE'] };
+      : {
+          mounts: [...(await this.#stagedMounts(source.copyID, staged)), ...(task.origins ? originMounts : [])],
+          capabilities: ['DAC_OVERRIDE'],
+        };
     const [snapshot] = await this.#run(use, { task, subject: series, ...input });
     return snapshot!;
   }
@@ -308,6 +320,12 @@ export class ResticMachine implements BackupMachine {
     if (signal.aborted) onAbort();
     return Promise.race([work, cancelled]).finally(() => signal.removeEventListener('abort', onAbort));
   }
+}
+
+/** Not if the node's owner says that the directory outlasts its disk, as the machine's temporary directory does for the hosts of a lab. */
+function mayShareDisk(location: string): boolean {
+  const offsite = process.env.SHOAL_OFFSITE_DIRECTORY;
+  return kindOf(location) === 'folder' && !(offsite && isPathWithin(location, cleanPath(offsite)));
 }
 
 const otherPasswordsOf = ({ access }: RepositoryUse): string[] =>

@@ -138,6 +138,8 @@ export abstract class Owner extends MachinesScenario {
         return LastGood && Last?.ID === LastGood.ID;
       };
       if (line === 'shoal swarm backup' && isGood('_cluster-state') && !isGood('db.1')) continue;
+      if (line.startsWith('shoal volume backup') && !line.includes('--accept') && output.includes('looks wrong'))
+        continue;
       assert.ok(code === 0, `"${line}" fails: ${output.trim().split('\n').at(-1)}`);
     }
   }

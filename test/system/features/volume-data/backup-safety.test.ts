@@ -44,7 +44,8 @@ describe('backup runs', () => {
   it('that look wrong are not good, and stay in the status until the printed command accepts one', async () => {
     await begin();
     api.reportBackup();
-    const { out, err } = await runCommand('volume backup shop_data', empty);
+    const { code, out, err } = await runCommand('volume backup shop_data', empty);
+    assert.equal(code, 1);
     assert.match(out, /^Found no data in shop_data: snapshot b2, 0B/m);
     assert.match(err, /looks wrong: it is empty\nRetention is stopped/);
     await runCommand('volume backup shop_data', { State: 'failed' });

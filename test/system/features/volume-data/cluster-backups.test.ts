@@ -152,14 +152,14 @@ describe("the cluster's backup setting", () => {
   });
 
   it('shows in status which services rely on it in vain', async () => {
-    const ContainerSpec = { Image: 'web', Mounts: [{ Type: 'bind', Source: '/srv/files', Target: '/data' }] };
+    const ContainerSpec = { Image: 'web', Mounts: [{ Type: 'bind', Source: '/var/log', Target: '/data' }] };
     const status = async () => (await api.shoal('status')).out;
     const files = { Name: 'files', TaskTemplate: { ContainerSpec } };
     await api.deploy(files);
     await api.label({ 'shoal.volume.backup': 'cluster' });
-    assert.match(await status(), /files is not backed up.*\/srv\/files/s);
+    assert.match(await status(), /backup of files is incomplete.*\/var\/log/s);
     await api.label({ 'shoal.volume.backup': 'off' }, 'files');
-    assert.doesNotMatch(await status(), /is not backed up/);
+    assert.doesNotMatch(await status(), /is incomplete/);
     await api.shoal('swarm update --accept-data-loss --backup=');
     assert.match(await status(), /shop_db is not backed up.*no backup setting/s);
   });
@@ -167,23 +167,22 @@ describe("the cluster's backup setting", () => {
   it('names the volumes whose place Shoal does not track, with the reason, until their services opt out', async () => {
     await api.addService('agent', '', 'spool', [], { Mode: { GlobalJob: {} } });
     await api.addService('cache', '', 'pages', [], { Labels: { 'shoal.volume.placement': 'ignore' } });
-    const outputs = async (keep: string) => [
-      (await api.shoal(`swarm update --backup-keep ${keep}`)).err,
-      (await api.call('POST', '/shoal/volume-backups')).text,
+    const outputs = async () => [
+      (await api.call('GET', '/shoal/volume-backups')).text,
       (await api.shoal('status')).out,
     ];
-    for (const output of await outputs('last=1'))
+    for (const output of await outputs())
       for (const named of [/agent: the volume spool \(a global service/, /cache: the volume pages \(\S+=ignore/])
         assert.match(output, named);
     for (const name of ['agent', 'cache']) await api.label({ 'shoal.volume.backup': 'off' }, name);
-    assert.doesNotMatch((await outputs('last=2')).join(), /leaves out/);
+    assert.doesNotMatch((await outputs()).join(), /leaves out/);
   });
 
   it('covers a global service', async () => {
     await api.addService('agent', '', 'spool', [], { Mode: { Global: {} } });
     api.lead();
     assert.ok(covered().includes(`agent ${bucket}/all`));
-    assert.doesNotMatch((await api.shoal('status')).out, /agent is .*backed up/);
+    assert.doesNotMatch((await api.shoal('status')).out, /backup of agent is incomplete/);
   });
 
   it('is mentioned by the removal of a service only if that has data', async () => {

@@ -101,12 +101,13 @@ describe('the bind mounts of a project', () => {
       { ...relative(...names), ...backupLabelsOf({ repository: `${project}/restic` }) },
       found,
     );
-    const { err } = await api.shoal('volume backup -d ./data/');
+    await api.shoal('volume backup -d ./data/');
+    const { out } = await api.shoal('status');
     assert.deepEqual(
       api.records[0]!.Volumes,
       ['data', 'sqlite'].map((name) => directoryVolumeName(`${project}/${name}`)),
     );
-    assert.deepEqual(err.match(/(?<=leaves out )\S+/g), ['/restic', '/link'], err);
+    assert.deepEqual(out.match(/(?<=leaves out )\S+/g), ['/restic', '/link'], out);
     assert.match((await api.shoal('volume backup ./other')).err, /no stack has a project directory/);
   });
 
@@ -157,9 +158,9 @@ describe('the bind mounts of a project', () => {
         await api.shoal('swarm update --backup @daily --backup-repository /mnt/b --backup-password word');
       const labels = { ...relative('data', 'db'), ...(schedule === 'service' && backupLabelsOf({})) };
       await runApp([bind('data'), bind('db')], labels, { db: { Kind: 'data-file', IsLinked: true } });
-      assert.match((await api.shoal('status')).out, /only partly backed up.*single file \S+db; to include it, keep/s);
+      assert.match((await api.shoal('status')).out, /is incomplete.*leaves out .db of shop_app: .*symbolic link/s);
       const { err } = await api.shoal('service update -d --label-add shoal.volume.backup.covers=/db shop_app');
-      assert.doesNotMatch((await api.shoal('status')).out, /partly/, err);
+      assert.doesNotMatch((await api.shoal('status')).out, /incomplete/, err);
     });
 
   it('are in the status if they are SQLite databases, whose journals no backup has', async () => {
@@ -171,7 +172,7 @@ describe('the bind mounts of a project', () => {
     );
     assert.match((await api.shoal('status')).out, /SQLite database \/db, but not its journal/);
     await api.shoal('service update -d --label-add shoal.volume.backup.covers=/db shop_app');
-    assert.doesNotMatch((await api.shoal('status')).out, /partly/);
+    assert.doesNotMatch((await api.shoal('status')).out, /incomplete/);
   });
 
   it('are shown by their paths in errors and in the status', async () => {

@@ -11,6 +11,7 @@ import { anonymousVolumeName, directoryVolumeName, parseAnonymousName } from '..
 import { BackupCluster, backupLabelsOf, bucket } from '../../../helpers/backup-cluster.js';
 import { mounting } from '../../../helpers/reported-volumes.js';
 import { itInFull } from '../../../helpers/seeds.js';
+import { argumentsIn } from '../../../helpers/suggested-commands.js';
 
 const [hex, stable] = ['a'.repeat(64), 'shop_db.1.anon.data.tables'];
 const directory = directoryVolumeName('/srv/app');
@@ -126,7 +127,7 @@ describe('writable mounts without a plain named volume', () => {
     await deployApp([bind, { Type: 'volume', Source: 'old_data', Target: '/data' }], managed);
     api.addTask('shop_app', 'node2');
     await backUpCluster();
-    assert.match((await api.shoal('status')).out, /shop_app is .*backed up.*old_data \(it does not belong/s);
+    assert.match((await api.shoal('status')).out, /leaves out \/data of shop_app: it belongs to another stack/);
   });
 
   it('are named by each operation that leaves them out, unlike sockets and read-only mounts', async () => {
@@ -141,29 +142,24 @@ describe('writable mounts without a plain named volume', () => {
       ],
       { 'shoal.volume.copies': '1', 'shoal.volume.unpinned': '/files' },
     );
-    assert.match(text, /standby copy leaves out \/files.*the backup leaves out \/files/);
+    assert.match(text, /standby copy leaves out \/files/);
     api.setSnapshots({ Series: `shop_app.1:shop_data${api.here}` });
-    const commands = ['backup -d', 'restore --dry-run', 'move --dry-run', 'move -d'].map(
-      (one) => `volume ${one} shop_data`,
-    );
+    const commands = ['restore --dry-run', 'move --dry-run', 'move -d'].map((one) => `volume ${one} shop_data`);
     for (const command of [...commands, 'node drain --dry-run node2', 'node drain -d node2']) {
       const { err } = await api.shoal(command);
       assert.deepEqual(err.match(/(?<=leaves out )\S+/g), ['/files', '/nfs'], `${command}: ${err}`);
     }
   });
 
-  it('include a directory only if an admin names the source of a writable mount', async () => {
+  it('move a directory only if an admin names the source of a writable mount', async () => {
     await runApp([bind]);
     assert.match((await api.shoal('node drain -d node2')).err, /shop_app stops, and waits for node2/);
     assert.equal((await deployApp([bind], managed, await api.tokenOf('ci', 'operate', 'shop'))).status, 403);
     for (const path of ['/srv', '/srv/app/inner', '/', '/srv/../srv/app', 'app'])
       assert.equal((await deployApp([bind], { 'shoal.volume.directories': path })).status, 400, path);
-    await deployApp([bind], { ...backupLabelsOf(), ...managed });
+    await deployApp([bind], managed);
     lead();
-    assert.deepEqual(api.records[0]!.Volumes, [directory]);
-    await deployApp([bind], { ...backupLabelsOf(), 'shoal.volume.directories': 'off' });
-    lead();
-    assert.ok(!api.records[0]!.Volumes.includes(directory));
+    assert.equal((await api.shoal('volume move --dry-run /srv/app node3')).code, 0);
   });
 
   it("get no backup command from a token while a project's paths are nested", async () => {
@@ -223,16 +219,16 @@ describe('writable mounts without a plain named volume', () => {
   itInFull("do not get a directory back by an operator's rollback, or by a volume of its name", async () => {
     const mounts = [bind, { Type: 'volume', Source: directory, Target: '/named' }];
     await runApp([bind], managed);
-    await deployApp(mounts, { 'shoal.volume.unpinned': '/files' });
+    await deployApp(mounts, { 'shoal.volume.unpinned': '/files', 'shoal.volume.directories': 'off' });
     lead();
     assert.equal(api.backend.view.volumeOn('n2', directory), undefined);
     const { Spec } = (await api.call('GET', '/services/shop_app')).body;
     assert.equal((await api.deploy(Spec, await api.tokenOf('all', 'operate'), '&rollback=previous')).status, 403);
   });
 
-  itInFull("are in the status while the cluster's backups leave them out", async () => {
+  itInFull('are awaited by a change that needs a backup', async () => {
     await backUpCluster();
-    await deployApp([bind, { ...bind, Source: '/etc/app.conf', Target: '/conf' }], {});
+    await deployApp([bind], {});
     api.addTask('shop_app', 'node2');
     lead();
     const { view } = api.backend;
@@ -242,14 +238,7 @@ describe('writable mounts without a plain named volume', () => {
         now_ms: api.now,
         retry_ms: 1,
       });
-    assert.equal(awaited(), undefined);
-    const [command] = /service update --volume-directories.*/.exec((await api.shoal('status')).out)!;
-    assert.equal((await api.shoal(`${command.replaceAll("'", '')} -d`)).code, 0);
-    lead();
     assert.deepEqual(awaited()?.operations[0]?.VolumeBackup?.Volumes, [directory]);
-    assert.match((await api.shoal('status')).out, /shop_app is only partly backed up.*leaves out \/conf/s);
-    await api.shoal('service update -d --volume-backup cluster shop_app');
-    assert.doesNotMatch((await api.shoal('status')).out, /leaves out/);
   });
 
   itInFull('continue the series of the named volumes, and have a history', async () => {
@@ -292,7 +281,7 @@ describe('writable mounts without a plain named volume', () => {
   itInFull('get a warning if they contain a repository, unless they are read-only', async () => {
     const warning = /can delete or replace the backup repository \/srv\/app\/backups/;
     await deployApp(
-      [{ Type: 'volume', Source: 'shop_data', Target: '/data' }],
+      [{ Type: 'volume', Source: 'shop_files', Target: '/data' }],
       backupLabelsOf({ repository: '/srv/app/backups' }),
     );
     lead();
@@ -308,7 +297,7 @@ describe('writable mounts without a plain named volume', () => {
     const writer = (name: string) => `--name ${name} --mount type=bind,target=/d,source=/srv/app`;
     assert.doesNotMatch(await create(writer('first')), /can delete/);
     const { text } = await deployApp(
-      [{ Type: 'volume', Source: 'shop_data', Target: '/data' }],
+      [{ Type: 'volume', Source: 'shop_files', Target: '/data' }],
       backupLabelsOf({ repository: '/srv/app/backups' }),
     );
     assert.match(text, /first can delete or replace/);
@@ -317,14 +306,15 @@ describe('writable mounts without a plain named volume', () => {
 
   itInFull('are named as left out of a dump that stands for several volumes', async () => {
     const mounts = [bind, { Type: 'volume', Source: 'shop_data', Target: '/data' }];
-    const { text } = await runApp(mounts, { ...managed, ...backupLabelsOf({ command: 'dump' }) });
-    for (const output of [text, (await api.shoal('volume backup -d shop_app')).err])
-      assert.match(output, /leaves out the files of \/srv\/app at \/files and shop_data at \/data/);
+    await runApp(mounts, { ...managed, ...backupLabelsOf({ command: 'dump' }) });
     const status = async () => (await api.shoal('status')).out;
-    assert.match(await status(), /shop_app is only partly backed up.*\/files.*\/data/s);
+    assert.match(await status(), /shop_app is incomplete.*\/files.*\/data/s);
     await api.shoal('service update -d --label-add shoal.volume.backup.covers=/data/ shop_app');
-    assert.match(await status(), /the files of \/srv\/app at \/files$/m);
-    await api.shoal('service update -d --label-add shoal.volume.backup.covers=/data,/files shop_app');
+    assert.match(
+      await status(),
+      /^ +the backup leaves out \/files of shop_app: it has only the output of the backup command$/m,
+    );
+    await api.shoal(argumentsIn(await status(), 'service update').join(' '));
     assert.doesNotMatch(await status(), /leaves out/);
   });
 
@@ -332,10 +322,9 @@ describe('writable mounts without a plain named volume', () => {
     await api.shoal('swarm update --volume-on-loss wait');
     await api.label(backupLabelsOf({ command: 'dump' }));
     addAnonymous();
-    assert.equal((await api.shoal('volume backup -d shop_db')).err, '');
-    api.addVolume('node2', 'b'.repeat(64), { Anonymous: { TaskID: 'task1shop_db', Target: '/uploads' } });
-    assert.match((await api.shoal('volume backup -d shop_db')).err, /and an anonymous volume at \/uploads/);
     assert.doesNotMatch((await api.shoal('status')).out, /leaves out/);
+    api.addVolume('node2', 'b'.repeat(64), { Anonymous: { TaskID: 'task1shop_db', Target: '/uploads' } });
+    assert.match((await api.shoal('status')).out, /leaves out \/uploads of shop_db/);
   });
 
   itInFull('are named by an update that ends their backups by mounting something else there', async () => {

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Api } from '../../../../src/api/http/request-context.js';
 import { accessTo } from '../../../../src/features/volume-data/backups/access.js';
+import { backupController } from '../../../../src/features/volume-data/backups/controller.js';
 import { clusterRepository } from '../../../../src/features/volume-data/backups/settings.js';
 import { passphraseOf, stateName } from '../../../../src/features/volume-data/backups/state-snapshots.js';
 import { createVolumeDataController } from '../../../../src/features/volume-data/controller.js';
@@ -20,6 +21,7 @@ import { recoveryID } from '../../../../src/features/volume-data/recovery/progre
 import { RepositoryReader } from '../../../../src/features/volume-data/recovery/repository-reader.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import type { BackupSnapshot, BackupSnapshotInit, MountInit, WorkState } from '../../../../src/model/types.js';
+import { directoryVolumeName } from '../../../../src/model/volume/aliases.js';
 import { Store } from '../../../../src/store/store.js';
 import { mounting, VolumeHarness, volumeMount } from '../../../helpers/manager/volume-harness.js';
 
@@ -296,6 +298,51 @@ describe('the restore of a cluster from its repository', () => {
     cluster.update('db', (spec) => (spec.Labels = { 'shoal.recovery.hold': 'off' }));
     cluster.settleNow();
     assert.deepEqual(cluster.placesOf('db'), ['new1']);
+  });
+
+  describe('with a host directory that has its own snapshots', () => {
+    const [media, name] = [{ Type: 'bind', Source: '/srv/media', Target: '/media' }, directoryVolumeName('/srv/media')];
+
+    function deployAndSave(service: string, node: string, mounts: MountInit[]): void {
+      cluster.create(
+        service,
+        1,
+        mounting(mounts, { TaskTemplate: { Placement: { Constraints: [`node.id==${node}`] } } }),
+      );
+      cluster.settleNow();
+      for (const controller of [new MountController(), backupController])
+        for (const one of controller.plan(cluster.store, cluster.now, cluster.random).transactions) cluster.apply(one);
+      cluster.commit([{ Action: 'remove', Kind: 'VolumeBackup', ID: stateName }]); // its run has no node here
+      const Series = `${service}.1:${name}@${cluster.store.cluster()!.ID.slice(0, 8)}`;
+      cluster.save(`${service}.1`, { ID: `${service} media`, Series, Volumes: [name] });
+    }
+
+    it('restores it beside the volume, and holds nothing', async () => {
+      deployAndSave('db', 'node1', [volumeMount('db'), media]);
+      cluster.save('db.1');
+      await cluster.recover();
+      assert.deepEqual(
+        [cluster.info.Data.map(({ Volumes }) => Volumes), cluster.placesOf('db')],
+        [[['db'], ['/srv/media']], ['']],
+      );
+      cluster.finishWork();
+      assert.deepEqual(
+        [cluster.placesOf('db'), cluster.recovery.IsFinished, cluster.info.Remaining],
+        [['new1'], true, []],
+      );
+    });
+
+    it('holds the service whose directory has the path of another on the same new machine', async () => {
+      deployAndSave('wiki', 'node1', [media]);
+      deployAndSave('blog', 'node2', [media]);
+      await cluster.recover();
+      cluster.finishWork();
+      assert.deepEqual([cluster.placesOf('wiki'), cluster.placesOf('blog')], [['new1'], ['']]);
+      assert.match(
+        cluster.recovery.Warnings.join(),
+        /.srv.media of blog on node2 is not restored.*stays in the snapshot/,
+      );
+    });
   });
 
   it('holds a service whose snapshot lacks one of its volumes', async () => {

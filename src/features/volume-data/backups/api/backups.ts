@@ -17,7 +17,7 @@ import { nameOfVolume } from '../../../../model/volume/storage.js';
 import { type View, wholeView } from '../../../../store/view.js';
 import { resolveTarget } from '../../api/resolve-nodes.js';
 import { volumeNameFor } from '../../mounts/resolve-names.js';
-import { leftOutOfClusterBackups } from '../cluster-coverage.js';
+import { defectsOf } from '../cluster-coverage.js';
 import { clusterBackupSettings } from '../cluster-labels.js';
 import { wantedRecords, withRun } from '../controller.js';
 import { backupLabels } from '../labels.js';
@@ -79,7 +79,9 @@ export async function startBackup(api: Api, context: RequestContext): Promise<vo
 
 export async function listBackups(api: Api, context: RequestContext): Promise<void> {
   const view = await requireManager(api).read();
-  sendJSON(context, 200, toJSON('VolumeBackupList', { Warnings: [], Backups: describeBackups(view, api.clock.now()) }));
+  const labelled = [...view.list('VolumeBackup')].filter(({ Location }) => Location);
+  const [Backups, Defects] = [describeBackups(view, api.clock.now()), defectsOf(view, view.list('Service'), labelled)];
+  sendJSON(context, 200, toJSON('VolumeBackupList', { Warnings: [], Backups, Defects }));
 }
 
 export async function inspectBackup(api: Api, context: RequestContext): Promise<void> {
@@ -126,7 +128,7 @@ export async function backUpAll(api: Api, context: RequestContext): Promise<void
       );
     await propose(api, manager, records.flatMap(writeRecord));
     const Backups = records.map((record) => describeBackup(view, record, now));
-    const Warnings = [...new Set([...leftOutOfClusterBackups(view), ...Backups.flatMap((one) => one.Warnings)])];
-    sendJSON(context, 200, toJSON('VolumeBackupList', { Backups, Warnings }));
+    const Warnings = [...new Set(Backups.flatMap((one) => one.Warnings))];
+    sendJSON(context, 200, toJSON('VolumeBackupList', { Backups, Warnings, Defects: [] }));
   });
 }

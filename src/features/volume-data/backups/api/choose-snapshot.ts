@@ -1,8 +1,8 @@
-import { isDeepStrictEqual } from 'node:util';
 import { ShoalError } from '../../../../model/errors.js';
 import type { BackupSnapshot } from '../../../../model/types.js';
 import { shortTime } from '../../../../model/wording.js';
 import type { View } from '../../../../store/view.js';
+import { historiesOf } from '../history.js';
 import { shortSnapshotID } from '../labels.js';
 import { isOfCluster, ownerInSeries, seriesOf } from '../series.js';
 import type { BackupSubject } from '../subjects.js';
@@ -58,12 +58,15 @@ function likely(
 ): readonly BackupSnapshot[] {
   if (subject === undefined) return snapshots;
   const owner = ownerInSeries(seriesOf(view, subject, false));
-  const ofReplica = snapshots.filter(({ Series }) => ownerInSeries(Series) === owner);
+  const histories = Object.entries(historiesOf(view, subject.NodeID, subject.Volumes));
+  // Another service that shares the data may have saved it last.
+  const isShared = ({ Series, Histories }: BackupSnapshot) =>
+    !Series.startsWith(`${subject.ServiceName}.`) && histories.some(([name, history]) => Histories[name] === history);
+  const ofReplica = snapshots.filter((one) => ownerInSeries(one.Series) === owner || isShared(one));
   if (ofReplica.length === 0) return snapshots;
   const newest = ofReplica.findLast(({ Series }) => isOfCluster(view, Series));
-  return ofReplica.filter(
-    ({ Series, Volumes }) => !isOfCluster(view, Series) || isDeepStrictEqual(Volumes, newest?.Volumes),
-  );
+  const groupOf = ({ Series, Volumes }: BackupSnapshot) => `${ownerInSeries(Series)}:${Volumes}`;
+  return ofReplica.filter((one) => !isOfCluster(view, one.Series) || groupOf(one) === groupOf(newest!));
 }
 
 function isOfOtherSlot(view: View, { Series }: BackupSnapshot, subject: BackupSubject | undefined): boolean {

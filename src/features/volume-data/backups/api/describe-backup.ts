@@ -9,10 +9,10 @@ import type {
   VolumeBackupInfo,
 } from '../../../../model/types.js';
 import type { View } from '../../../../store/view.js';
-import { dumpWarnings, leftOutWarnings } from '../../mounts/left-out.js';
+import { leftOutWarnings } from '../../mounts/left-out.js';
 import { projectHostPaths } from '../../mounts/project-directories.js';
-import { latestTasksOf } from '../../mounts/writable-mounts.js';
 import { percentOf } from '../../move-words.js';
+import { defectsOf } from '../cluster-coverage.js';
 import { isOverdue } from '../planned-runs.js';
 import { selectionWarnings } from '../selection.js';
 import { locationOf, verificationOf } from '../verification/checks.js';
@@ -33,12 +33,10 @@ export function describeBackup(view: View, record: VolumeBackup, now_ms: number)
     Repository: locationOf(record),
     ...verificationOf(view, record),
     Warnings: [
-      ...leftOutWarnings(view, 'the backup', [record], Volumes, NodeID),
+      ...(record.Location ? [] : leftOutWarnings(view, 'the backup', [record], Volumes, NodeID)),
       ...selectionWarnings(view, record),
-      ...(service && (Run ?? Last)?.Command.length
-        ? dumpWarnings(view, service.Spec!, latestTasksOf(view, service).get(record.Slot))
-        : []),
     ],
+    Defects: defectsOf(view, service && record.Location ? [service] : [], [record]),
     IsOverdue: isOverdue(record, now_ms),
     Run: Run && describeRun(view, Run),
     Last: Last && describeRun(view, Last),

@@ -12,7 +12,7 @@ import { cleanPath, isPathWithin } from '../../../../model/volume/directories.js
 import { nameOfVolume } from '../../../../model/volume/storage.js';
 import type { View } from '../../../../store/view.js';
 import { damagedRepositoryText } from '../../machine/backup-machine.js';
-import { labelledDirectory } from '../../mounts/aliased-volumes.js';
+import { directoryNamed } from '../../mounts/aliased-volumes.js';
 import { shortSnapshotID } from '../labels.js';
 import { isReplacedData } from '../replaced-data.js';
 import { backupSelection } from '../selection.js';
@@ -64,14 +64,7 @@ export function restoreMode(
       'credentials-secret': body.string('CredentialsSecret'),
     };
     const words = Object.entries(flags).flatMap(([flag, value]) => (value ? [`--${flag}`, value] : []));
-    return [
-      'shoal',
-      'volume',
-      'restore',
-      labelledDirectory(view, name) ?? name,
-      ...(path ? [] : ['--in-place']),
-      ...words,
-    ]
+    return ['shoal', 'volume', 'restore', directoryNamed(view, name) ?? name, ...(path ? [] : ['--in-place']), ...words]
       .map(quotePath)
       .join(' ');
   };

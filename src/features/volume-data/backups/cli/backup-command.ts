@@ -80,16 +80,19 @@ export const volumeBackup = withPathOperands({
     lines.message(backupSuccessText(backup));
     if (backup.IsRepositoryDamaged)
       context.err.write('Warning: the repository is damaged, so retention is stopped; see "shoal status"\n');
-    if (!Suspicion) return;
+    const defects = [...(backup.Defects ?? [])];
+    if (!Suspicion && defects.length === 0) return;
+    if (!Suspicion) throw new CliError(defects.join('\n'));
     const options = [...repositoryFlags, nodeFlag, commandFlag, keepFlag].flatMap((flag) =>
       values.get(flag) ? `--${flag.name} ${quoteShellWord(values.get(flag)!)}` : [],
     );
     const operand = shownVolumes({ ...backup, Volumes: [volume] }).map(quotePath);
     const accept = ['shoal volume backup --accept', ...options, ...(Files ? ['--files'] : []), ...operand].join(' ');
-    context.err.write(`Warning: the snapshot looks wrong: ${oneLine(Suspicion)}\n`);
-    context.err.write(
-      `Retention is stopped. If data is lost, restore it. Accept the backup only if the data is correct: ${accept}\n`,
+    defects.push(
+      `The snapshot looks wrong: ${oneLine(Suspicion)}`,
+      `Retention is stopped. If data is lost, restore it. Accept the backup only if the data is correct: ${accept}`,
     );
+    throw new CliError(defects.join('\n'));
   },
 });
 

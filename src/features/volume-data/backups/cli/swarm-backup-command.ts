@@ -22,7 +22,9 @@ export const swarmBackup: CommandSpec = {
     for (const backup of ended)
       lines.message(backup.Last?.State === 'done' ? backupSuccessText(backup) : backupFailureText(backup));
     printWarnings(context, { Warnings: ended.flatMap(({ Last }) => Last?.ImageError || []) });
+    const { Defects: defects = [] } = await context.client.get<Pick<Backup, 'Defects'>>('/shoal/volume-backups');
     if (ended.some(({ Last }) => Last?.ImageError || Last?.Error || Last?.Suspicion))
-      throw new CliError('Some backups failed or are suspect: see "shoal status".');
+      defects.push('Some backups failed or are suspect: see "shoal status".');
+    if (defects.length > 0) throw new CliError(defects.join('\n'));
   },
 };

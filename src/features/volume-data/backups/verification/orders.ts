@@ -1,4 +1,5 @@
 import { posix } from 'node:path';
+import { dataOfService } from '../../../../manager/volumes/service-data.js';
 import { complete } from '../../../../model/encoding/codec.js';
 import { ShoalError } from '../../../../model/errors.js';
 import { copyName } from '../../../../model/service/image-name.js';
@@ -12,9 +13,11 @@ import type {
   VolumeBackup,
   VolumeWorkInit,
 } from '../../../../model/types.js';
+import { directoryVolumeName } from '../../../../model/volume/aliases.js';
 import type { View } from '../../../../store/view.js';
 import { expandContainer } from '../../../../template/index.js';
 import { mountTargetsOf } from '../../mounts/mount-targets.js';
+import { isHostPathBackup } from '../host-paths.js';
 import { verificationLabels } from './labels.js';
 
 /** So many checks together read all of a repository's data. */
@@ -35,7 +38,11 @@ export function orderOf(view: View, check: BackupCheck, run: BackupCheckRun): Vo
   const service = view.byName('Service', record.ServiceName);
   // A test without the command that has failed would pass.
   const failed = service && check.Failure ? check.Last?.Command : [];
-  const words = [run.Command, verificationLabels.command.read(service?.Spec?.Labels), failed].find(
+  // A command expects the service's data, of which a host path beside other mounts is only a part.
+  const mounts = service ? dataOfService(view, service.Spec!).filter(({ isWritable }) => isWritable) : [];
+  const isPart =
+    isHostPathBackup(record) && mounts.map(({ source }) => directoryVolumeName(source)).join() !== record.Volumes[0];
+  const words = (isPart ? [] : [run.Command, verificationLabels.command.read(service?.Spec?.Labels), failed]).find(
     (one) => one?.length,
   );
   if (words && (!service || stackOf(service) !== record.Stack))

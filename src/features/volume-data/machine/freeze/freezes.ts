@@ -23,7 +23,7 @@ interface Hold {
   trouble?: string;
 }
 
-/** Pauses the containers that mount volumes. Freezes that overlap share the pauses of their containers. */
+/** Pauses the containers that may write to volumes. Freezes that overlap share the pauses of their containers. */
 export class Freezes {
   readonly #holds = new Set<Hold>();
   readonly #pauses = new Set<ContainerPause>();
@@ -82,13 +82,13 @@ export class Freezes {
   }
 
   async #pause(hold: Hold, limit_ms: number): Promise<void> {
-    let users = await this.volumes.users(hold.names);
+    let users = await this.volumes.users(hold.names, { mustWrite: true });
     const pauseOf = (id: string) => [...this.#pauses].find(({ containers }) => containers.includes(id));
     // What is about to be resumed would pass for paused by a user.
     const ending = users.flatMap(({ id }) => (pauseOf(id)?.trouble === undefined ? [] : pauseOf(id)!.ended));
     if (users.some(({ isPaused }) => isPaused) || ending.length > 0) {
       await this.#awaitResumption(hold, Promise.all([this.inherited, ...ending]));
-      users = await this.volumes.users(hold.names);
+      users = await this.volumes.users(hold.names, { mustWrite: true });
     }
     if (this.#isClosed) this.#spoil(hold, 'the daemon of its node is stopping');
     requireUndisturbed(hold);
@@ -108,7 +108,9 @@ export class Freezes {
   }
 
   async #requireStill(hold: Hold): Promise<void> {
-    const user = (await this.volumes.users(hold.names)).find(({ isRunning, isPaused }) => isRunning && !isPaused);
+    const user = (await this.volumes.users(hold.names, { mustWrite: true })).find(
+      ({ isRunning, isPaused }) => isRunning && !isPaused,
+    );
     requireUndisturbed(hold, user && `the container ${user.name} runs`);
   }
 

@@ -7,6 +7,7 @@ import { measureVolume } from '../../copier/volume-size.js';
 import { damagedRepositoryText } from '../../machine/backup-machine.js';
 import { folderInSnapshot, places, type TaskOf } from '../job.js';
 import { requireRoom } from './disk-room.js';
+import { isOnDiskOf } from './own-disk.js';
 import { excludeUnselected } from './path-patterns.js';
 import { askForSnapshots, readAndDiscard, removeSnapshots } from './repository-jobs.js';
 import { type Restic, type ResticMessage, resticCodes } from './restic.js';
@@ -27,6 +28,7 @@ export async function save(restic: Restic, task: TaskOf<'save'>, dumpInput: Dump
   const errors = isDump ? await receiveDump(restic, paths[0]!, dumpInput) : '';
   if (!isDump && Object.keys(live).length < volumes.length && !existsSync(join(places.state, 'complete')))
     throw new ShoalError('failed-precondition', `the copy of ${volumes.join(', ')} on this node is incomplete`);
+  if (task.origins && isOnDiskOf(task.origins)) restic.report({ is: 'finding', finding: { IsOnOwnDisk: true } });
   const sizes = paths.map((path) => closing(openRootFolder(path), (root) => measureVolume(root, () => {})));
   const tags = tagsOf(task, sizes, errors);
   const time = new Date(task.time_ms).toISOString();
