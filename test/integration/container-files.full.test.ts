@@ -87,7 +87,7 @@ describe("a container's own files on a worker with a real engine", function () {
     await onEngine(worker(), 'kill', ...(await onEngine(worker(), 'ps', '-q', '--filter=name=^shop_db')));
     await awaitOutput('cat /srv/uploads/a', 'photo');
     assert.equal((await entries()).length, 1, 'a container that starts again is not saved');
-    await run('stack rm --detach=false shop');
+    await run('stack rm --volumes shop');
     await eventually(
       async () => (await entries()).length === 2 && (await entries())[0]!.endsWith('-files'),
       'the last copy',

@@ -30,6 +30,7 @@ export const startVolumeWorker: StartNodeFeature = (node) => {
   const files = new FileSaver(node, archives, protection);
   const machine = new NodeVolumeMachine({
     protection,
+    files,
     nodeID,
     engine: host.engineAccess,
     diskReserve: host.diskReserve,

@@ -17,6 +17,7 @@ import {
 import type { EngineVolumes } from '../../../worker/engine/engine.js';
 import type { NodeContext } from '../../../worker/tasks/node-feature.js';
 import { isByproductPath, isScratchPath, parentsOf } from '../../../worker/volumes/data-paths.js';
+import type { CopyVolumes } from '../machine/copy-volumes.js';
 import type { VolumeProtection } from '../protection/volume-protection.js';
 
 /** Of a service's containers that have ended by themselves within this time, the first and the last two are kept. */
@@ -135,6 +136,17 @@ export class FileSaver {
       this.node.log.debug('cannot remove outdated files of containers', { reason: messageOf(error) });
     }
   }
+}
+
+/** For volumes that are to be removed. If the files of a container cannot be saved yet, the containers stay, and so do the volumes. */
+export async function removeSavedTasks(
+  copies: Pick<CopyVolumes, 'users' | 'removeStoppedTasks'>,
+  saver: Pick<FileSaver, 'save'> | undefined,
+  volumes: readonly string[],
+): Promise<void> {
+  const stopped = (await copies.users(volumes)).filter(({ isTask, isRunning }) => isTask && !isRunning);
+  const saves = await Promise.allSettled(stopped.map(({ id }) => saver?.save(id)));
+  if (saves.every(({ status }) => status === 'fulfilled')) await copies.removeStoppedTasks(volumes);
 }
 
 /** The newest copy, unless a prune has cut that short and its task has an earlier one. */

@@ -7,6 +7,7 @@ import { copyVolumeName, copyVolumeNames } from '../../../model/volume/copies.js
 import type { Dialer, IdentityOf } from '../../../security/identity.js';
 import type { EngineAccess } from '../../../worker/engine/engine-requests.js';
 import { ProgramContainers, type RunningProgram } from '../../../worker/helper-containers/program-containers.js';
+import { type FileSaver, removeSavedTasks } from '../container-files/file-saver.js';
 import { exclusionVariable } from '../copier/excluded-paths.js';
 import { finishCopy } from '../copier/finish-copy.js';
 import { startTransfer } from '../copier/transfer.js';
@@ -29,6 +30,7 @@ export interface VolumeMachineOptions extends Pick<Runtime, 'clock' | 'log'> {
   dialer: Dialer;
   identityOf: IdentityOf;
   protection?: VolumeProtection;
+  files?: FileSaver;
   /** The prefix of the paths of PauseRecords. */
   pauseRecords: string | undefined;
 }
@@ -58,7 +60,7 @@ export class EngineVolumeMachine implements VolumeMachine {
     this.#volumes = new CopyVolumes(engine, options.protection, aliases);
     this.#containers = new ProgramContainers(engine, options.nodeID, options.log, options.diskReserve);
     this.#directories = new HostDirectories(this.#containers, options.clock);
-    this.#swaps = new VolumeSwaps(this.#volumes, this.#containers, options.clock, this.#directories);
+    this.#swaps = new VolumeSwaps(this.#volumes, this.#containers, options.clock, this.#directories, options.files);
     this.#freezes = new Freezes(engine, this.#volumes, pauses, inherited);
     this.backups = new ResticMachine({
       ...options,
@@ -186,7 +188,7 @@ export class EngineVolumeMachine implements VolumeMachine {
       if (names.length > 0) await this.#containers.removeAll(names);
       // The state goes first, so that what an interruption leaves does not pass for a complete copy.
       for (const name of names) await this.#volumes.remove(name);
-      await this.#volumes.removeStoppedTasks(inPlace);
+      await removeSavedTasks(this.#volumes, this.options.files, inPlace);
       await this.#volumes.removeUnused(inPlace);
     });
   }

@@ -4,6 +4,7 @@ import { messageOf, ShoalError } from '../../../model/errors.js';
 import type { VolumeDescription } from '../../../model/types.js';
 import { copyVolumeName, copyVolumeNames } from '../../../model/volume/copies.js';
 import type { ProgramContainers } from '../../../worker/helper-containers/program-containers.js';
+import { type FileSaver, removeSavedTasks } from '../container-files/file-saver.js';
 import {
   type CopyVolumes,
   type EngineVolume,
@@ -26,6 +27,7 @@ export class VolumeSwaps {
     private readonly containers: ProgramContainers,
     private readonly clock: Clock,
     private readonly directories: HostDirectories,
+    private readonly files?: FileSaver,
   ) {}
 
   async create(all: readonly VolumeDescription[]): Promise<void> {
@@ -162,7 +164,7 @@ export class VolumeSwaps {
     // A local volume with a device only mounts files that are elsewhere, and the engine leaves those when it removes it.
     const mounting = found.filter(({ Driver, Options }) => Driver === 'local' && Boolean(Options?.device));
     for (const { Name } of mounting)
-      await this.volumes.removeStoppedTasks([Name]).then(() => this.volumes.remove(Name));
+      await removeSavedTasks(this.volumes, this.files, [Name]).then(() => this.volumes.remove(Name));
     const existing = found.filter((volume) => !mounting.includes(volume));
     if (existing.length + directories.length === 0 && state === undefined) return { hadData: false };
     for (const volume of existing) requirePlainVolume(volume);
@@ -191,7 +193,7 @@ export class VolumeSwaps {
     // When the call is repeated, a name may have new data.
     const emptied = engineNames.filter((name) => empty.includes(name));
     if (emptied.length > 0) {
-      await Promise.all([this.containers.removeAll(emptied), this.volumes.removeStoppedTasks(emptied)]);
+      await Promise.all([this.containers.removeAll(emptied), removeSavedTasks(this.volumes, this.files, emptied)]);
       await this.volumes.removeUnused(emptied);
     }
     return { hadData };

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { FileSaver } from '../../../../src/features/volume-data/container-files/file-saver.js';
+import { FileSaver, removeSavedTasks } from '../../../../src/features/volume-data/container-files/file-saver.js';
 import type { VolumeMachine } from '../../../../src/features/volume-data/machine/volume-machine.js';
 import { VolumeWorker } from '../../../../src/features/volume-data/node.js';
 import { VolumeProtection } from '../../../../src/features/volume-data/protection/volume-protection.js';
@@ -17,6 +17,7 @@ describe('the own files of a container', () => {
   let engine: SimulatedEngine;
   let files: SimulatedFiles;
   let node: WorkerNode;
+  let saver: FileSaver;
   let protectedNames: readonly string[];
   let beforeProtection: () => void;
 
@@ -74,6 +75,7 @@ describe('the own files of a container', () => {
           },
         });
         const connected = files.connect((name, remove) => protection.whileReleased(name, remove));
+        saver = new FileSaver(context, connected, protection);
         return new VolumeWorker(
           context,
           {} as VolumeMachine,
@@ -186,6 +188,22 @@ describe('the own files of a container', () => {
     files.isFull = false;
     await clock.advance(60_000);
     assert.deepEqual([trash(), engine.containers.size, failure()], [[{ '/data/db': 'rows' }], 0, undefined]);
+  });
+
+  it('are saved before the removal of a volume takes it along', async () => {
+    const { id, name } = await run(1, { '/data/db': 'rows' });
+    const copies = {
+      users: async () => [{ id, name, isTask: true, isRunning: false, isPaused: false }],
+      removeStoppedTasks: async () => engine.removeExternally(id),
+    };
+    const removeVolume = () => Promise.all([removeSavedTasks(copies, saver, ['named']), clock.advance(1_000)]);
+    files.isFull = true;
+    await end(1);
+    await removeVolume();
+    assert.equal(engine.containers.size, 1);
+    files.isFull = false;
+    await removeVolume();
+    assert.deepEqual([trash(), engine.containers.size], [[{ '/data/db': 'rows' }], 0]);
   });
 
   it('are given up on a full disk if the owner removes it', async () => {
