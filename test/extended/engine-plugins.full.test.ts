@@ -13,9 +13,16 @@ describe('managed plugins of Docker Engine', () => {
   const host = () => lab().hosts[0]!;
   const path = (...names: string[]) => join(lab().layout.directory, ...names);
   const requests: string[] = [];
+  let hasVolume = false;
   const driver = createServer((request, response) => {
     requests.push(request.url!);
-    response.end('{}');
+    if (request.url === '/VolumeDriver.Create') hasVolume = true;
+    if (request.url === '/VolumeDriver.Remove') hasVolume = false;
+    const Volume = { Name: 'cloud' };
+    const isMissing = request.url === '/VolumeDriver.Get' && !hasVolume;
+    response.end(
+      JSON.stringify(isMissing ? { Err: 'no such volume' } : { Volume, Volumes: hasVolume ? [Volume] : [] }),
+    );
   });
   after(() => driver.close().closeAllConnections());
 
@@ -60,5 +67,15 @@ describe('managed plugins of Docker Engine', () => {
         { Type: 'Volume', Name: 'storage:latest' },
       ],
     );
+  });
+
+  it('delete the data of a removed volume only when the trash is emptied', async () => {
+    await dockerOutput(host(), 'volume', 'create', '--driver', 'storage', 'cloud');
+    await waitForOutput('volume ls --no-size', /cloud/);
+    for (const line of ['volume rm cloud', 'trash restore cloud', 'volume rm cloud'])
+      await shoalOutput(host(), ...line.split(' '));
+    assert.ok(hasVolume);
+    await shoalOutput(host(), 'trash', 'empty');
+    await eventually(() => !hasVolume, 'the plugin has deleted the volume');
   });
 });

@@ -10,7 +10,7 @@ declare module '../../model/status/problem-codes.js' {
     'volumes-unchecked': 'problem';
     /**
      * A task was replaced before its first write to an anonymous volume was noticed. The files stay for 7 days.
-     * @fix Run the suggested command to continue with them, or discard them with `shoal volume discard`.
+     * @fix Run the suggested command to continue with them, or delete them with `shoal trash empty`.
      */
     'volume-left-behind': 'problem';
   }

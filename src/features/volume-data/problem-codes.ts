@@ -46,8 +46,8 @@ declare module '../../model/status/problem-codes.js' {
      */
     'volume-standby-missing': 'problem';
     /**
-     * The promotion of a copy failed in the last hour.
-     * @fix Fix the reported cause, and run `shoal volume promote` again, unless the original node is back with the current data.
+     * The promotion of a copy failed in the last hour, or the restore of a removed volume keeps failing.
+     * @fix Fix the reported cause, and run `shoal volume promote` again, unless the original node is back with the current data. Shoal retries a restore from the trash by itself.
      */
     'volume-promotion-failed': 'problem';
     /**
@@ -58,7 +58,7 @@ declare module '../../model/status/problem-codes.js' {
     /**
      * A node still has old data of a service that has continued without that data.
      * @fix Keep the copy if no running node has the current data, or if the service started empty: it may be the only data left. Otherwise, save any
-     * files that you need, then run `shoal volume discard ID`.
+     * files that you need, then run `shoal trash empty ID`.
      */
     'volume-copy-outdated': 'problem';
 

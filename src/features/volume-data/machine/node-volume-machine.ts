@@ -90,8 +90,8 @@ export class NodeVolumeMachine implements VolumeMachine {
     return (await this.#load()).setAside(copyID, volumes);
   }
 
-  async remove(copyID: string) {
-    return (await this.#load()).remove(copyID);
+  async remove(copyID: string, inPlace?: readonly string[]) {
+    return (await this.#load()).remove(copyID, inPlace);
   }
 
   async close(): Promise<void> {

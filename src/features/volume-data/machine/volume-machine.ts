@@ -57,8 +57,8 @@ export interface VolumeMachine {
    */
   setAside(copyID: string, volumes: readonly string[]): Promise<{ hadData: boolean }>;
 
-  /** Succeeds if there is no such copy. */
-  remove(copyID: string): Promise<void>;
+  /** Succeeds if there is no such copy. `inPlace`: its volumes that have kept their names; one that a container mounts stays. */
+  remove(copyID: string, inPlace?: readonly string[]): Promise<void>;
 
   /** Ends all transfers. */
   close(): Promise<void>;

@@ -1,5 +1,5 @@
 import { codeOf } from '../../../model/errors.js';
-import { volumeNamesOf } from '../../../model/volume/copies.js';
+import { keepsItsName, volumeNamesOf } from '../../../model/volume/copies.js';
 import { checkRepository, testRestore } from '../backups/verification/actions.js';
 import {
   addWorkerKey,
@@ -31,7 +31,8 @@ export const workActions: Readonly<Record<string, (context: WorkContext) => Prom
   async 'set-aside'({ machine, work, report }) {
     report({ HadData: (await machine.setAside(work.CopyID, volumeNamesOf(work))).hadData });
   },
-  remove: ({ machine, work }) => machine.remove(work.CopyID),
+  remove: ({ machine, work }) =>
+    machine.remove(work.CopyID, volumeNamesOf({ Volumes: work.Volumes.filter(keepsItsName) })),
   backup: backUp,
   forget: forgetSnapshots,
   snapshots: reportSnapshots,
