@@ -26,7 +26,14 @@ export const mayRun = ({ Status }: Task): boolean => !isFinal(Status?.State ?? '
 
 /** The replicas that have data on the node, or are about to, with the name of its volume. Volumes that a replica had once, and that are gone, do not count. */
 function dataOn(view: View, nodeID: string): (ReplicaData & { name: string })[] {
-  const current = [...currentData(view).values()].filter((data) => data.nodeID === nodeID);
+  const all = [...currentData(view).values()].filter((data) => data.isLocal && data.nodeID !== '');
+  const keyOf = ({ replica }: ReplicaData) => `${replica.serviceName}.${replica.slot}`;
+  const byReplica = Map.groupBy(all, keyOf);
+  // A volume that a replica no longer mounts must not take it away from the data that it has on another node.
+  const isLeftBehind = (data: ReplicaData) =>
+    byReplica.get(keyOf(data))!.some((other) => other.nodeID !== nodeID && isStillMounted(view, other)) &&
+    !isStillMounted(view, data);
+  const current = all.filter((data) => data.nodeID === nodeID && !isLeftBehind(data));
   const placed = [...view.tasksOfNode(nodeID)].filter(mayRun).flatMap((task) => dataOfTask(view, task));
   return [...current, ...placed]
     .filter(({ isLocal, source }) => isLocal && !isUnmanagedDirectory(view, source))

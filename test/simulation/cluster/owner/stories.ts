@@ -104,6 +104,14 @@ export const ownerStories: readonly Story[] = [
     await assert.rejects(owner.deploy({ storage: 'other volume' }), /start without the data/);
   }),
 
+  story('keeps a replica with its directory when a drain finds a volume that it has left', async (owner) => {
+    await owner.deploy({});
+    const former = owner.home;
+    await owner.shoal(`stack rm ${stack}`);
+    await owner.whilePaused(former, () => owner.deploy({ storage: 'host' }));
+    await owner.whilePaused(owner.home, () => owner.drain(former));
+  }),
+
   story('is refused a named volume in place of an anonymous one, if a new replica would share it', async (owner) => {
     await owner.deploy({ storage: 'anonymous' });
     await assert.rejects(owner.deploy({ replicas: 2 }), /start without the data/);
