@@ -24,6 +24,7 @@ export const ownerMutants: readonly Mutant[] = [
   },
   {
     name: 'a prune that takes the volume of a removed service',
+    seed: 4,
     file: fileOf('protection/protected-volumes'),
     find: '(Owner?.ServiceName || Owner?.Stack) && !isAnonymous',
     replace: 'false',
@@ -36,6 +37,7 @@ export const ownerMutants: readonly Mutant[] = [
   },
   {
     name: "a token's removals that bypass the trash",
+    seed: 3,
     file: 'api/access/restricted-backend.js',
     find: 'withRemovalToTrash(operation))',
     replace: '(isFree ? withRemovalToTrash(operation) : operation))',
@@ -48,6 +50,7 @@ export const ownerMutants: readonly Mutant[] = [
   },
   {
     name: 'a trash that is emptied as a whole for one entry',
+    seed: 3,
     file: 'features/trash/routes.js',
     find: 'reference === undefined ?',
     replace: 'true ?',
