@@ -83,7 +83,8 @@ describe("a container's own files on a worker with a real engine", function () {
   });
 
   it('come back as a volume after their stack was removed, and free the disk when the trash is emptied', async () => {
-    await inTask('mkdir -p /srv/uploads; echo photo > /srv/uploads/a');
+    // The export has the photo under its first name, which is not saved for its own sake.
+    await inTask('mkdir -p /srv/uploads /srv/.cache; echo photo > /srv/.cache/a; ln /srv/.cache/a /srv/uploads/a');
     await onEngine(worker(), 'kill', ...(await onEngine(worker(), 'ps', '-q', '--filter=name=^shop_db')));
     await awaitOutput('cat /srv/uploads/a', 'photo');
     assert.equal((await entries()).length, 1, 'a container that starts again is not saved');

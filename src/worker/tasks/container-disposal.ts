@@ -9,8 +9,8 @@ import type { Engine } from '../engine/engine.js';
 import type { CleanupFailures } from './cleanup-failures.js';
 import type { NodeFeature } from './node-feature.js';
 
-/** The task is out of rotation by then, and its successor may be waiting. */
-const beforeStop_ms_max = 30_000;
+/** The task is out of rotation by then, and its successor may be waiting. A lease leaves 15 s beyond the grace period before it kills a task. */
+const beforeStop_ms_max = 10_000;
 
 interface DisposalOptions extends Pick<Runtime, 'clock' | 'log'> {
   engine: Engine;
@@ -30,7 +30,7 @@ export class ContainerDisposal {
   constructor(private readonly node: DisposalOptions) {}
 
   /** Never rejects: nothing may keep a container from stopping. */
-  prepareStop(id: string, task?: Task): Promise<void> {
+  prepareStop(id: string, task: Task | undefined): Promise<void> {
     return waitAtMost(this.node.clock, beforeStop_ms_max, (end) => void this.trySave(id, task).then(() => end()));
   }
 

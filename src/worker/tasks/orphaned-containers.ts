@@ -86,7 +86,7 @@ export class OrphanedContainers {
       return { ...listed, stopGrace_ms: stopGracePeriod_ms(null) }; // its files are damaged
     });
     if (container && container.name !== name && this.isUsed(id)) return this.forget(id); // reused since it was listed
-    if (container?.phase === 'running') await this.disposal.prepareStop(id);
+    // Its files are saved only after the stop, because its successor may be running already.
     if (container?.phase === 'running' && !this.stopped) await this.engine.stop(id, container.stopGrace_ms);
     if (this.isUsed(id)) return this.add({ ...listed, phase: 'exited' });
     if (container !== undefined && !this.stopped) await this.disposal.remove(container);

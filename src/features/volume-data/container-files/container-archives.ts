@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { lstat, readdir, readFile, statfs } from 'node:fs/promises';
 import { posix } from 'node:path';
 import { addAbortSignal, type Readable } from 'node:stream';
@@ -67,13 +68,25 @@ export class ContainerArchives implements FilesEngine {
     );
   }
 
-  async requireRoom(id: string): Promise<void> {
-    await this.#requireRoom((await this.#inspect(id, true))?.SizeRw ?? 0);
+  async requireRoom(id: string, paths: readonly string[]): Promise<void> {
+    const found = await this.#inspect(id);
+    const layer = found && ((await layerOf(found)) ?? this.#layers.get(id));
+    if (!layer || !existsSync(layer)) return this.#requireRoom((await this.#inspect(id, true))?.SizeRw ?? 0);
+    let size_bytes = 0;
+    for (const path of paths) size_bytes += (await lstat(layer + path).catch(() => undefined))?.size ?? 0;
+    await this.#requireRoom(size_bytes);
   }
 
+  /** An export has a file's contents only under the first of its hard links. If that name was not wanted, a second pass takes it too. */
   async copy(id: string, paths: readonly string[], volume: string): Promise<Map<string, number>> {
+    const { sizes, linkTargets } = await this.#copyOnce(id, paths, volume);
+    return linkTargets.length === 0 ? sizes : (await this.#copyOnce(id, [...paths, ...linkTargets], volume)).sizes;
+  }
+
+  async #copyOnce(id: string, paths: readonly string[], volume: string) {
     const wanted = new Set(paths.flatMap((path) => [...parentsOf(path), path]));
     const sizes = new Map<string, number>();
+    const linkTargets: string[] = [];
     await this.#unpack(volume, '/files', '/files', async () => {
       const exported = await this.#download(`/containers/${id}/export`);
       const end = new Error('the rest is not needed');
@@ -81,14 +94,19 @@ export class ContainerArchives implements FilesEngine {
         readTar(exported, async (header, content) => {
           const path = posix.resolve('/', header.name);
           if (!wanted.delete(path)) return finished(content.resume());
-          if (header.type === 'file') sizes.set(path, header.size ?? 0);
+          const target = header.type === 'link' ? posix.resolve('/', header.linkname!) : undefined;
+          if (target && !sizes.has(target)) {
+            linkTargets.push(target);
+            return finished(content.resume());
+          }
+          if (header.type === 'file' || target) sizes.set(path, (target ? sizes.get(target) : header.size) ?? 0);
           await (header.type === 'file' ? add(header, content) : add(header).then(() => content.resume()));
           if (wanted.size === 0) throw end;
         }).catch((error) => (error === end ? undefined : Promise.reject(error))),
       );
       return files.on('close', () => exported.destroy());
     });
-    return sizes;
+    return { sizes, linkTargets };
   }
 
   /** An archive begins with its directory, so the root of each volume gets the owner and the mode of that. */

@@ -20,7 +20,7 @@ import { isByproductPath, isScratchPath, parentsOf } from '../../../worker/volum
 import type { CopyVolumes } from '../machine/copy-volumes.js';
 import type { VolumeProtection } from '../protection/volume-protection.js';
 
-/** Of a service's containers that have ended by themselves within this time, the first and the last two are kept. */
+/** Of a replica's containers that have ended by themselves within this time, the first and the last two are kept. */
 const brief_ms = 3_600_000;
 /** For a receipt. A directory with more subdirectories is a program's own index, into which nobody mounts a volume. */
 const directories_max = { all: 100, siblings: 20 };
@@ -39,8 +39,8 @@ export interface FilesEngine {
   inspect(id: string): Promise<ChangedContainer | undefined>;
   /** The files and empty directories that the container has added or changed. May be empty if no file with contents passes `isData`. */
   changesOf(id: string, isData: (path: string) => boolean): Promise<string[]>;
-  /** Throws unless the disk can take the container's files. */
-  requireRoom(id: string): Promise<void>;
+  /** Throws unless the disk can take these files of the container. */
+  requireRoom(id: string, paths: readonly string[]): Promise<void>;
   /** Copies those paths that exist into a volume, and resolves with the sizes of the files. Throws if the volume does not exist. */
   copy(id: string, paths: readonly string[], volume: string): Promise<Map<string, number>>;
   /** Fills a new copy: each volume, by its name, with a directory of the saved copy. */
@@ -83,7 +83,7 @@ export class FileSaver {
     const volume = copyVolumeName(copyID, name);
     const copy = async () => {
       if (await isSaved()) return;
-      await this.engine.requireRoom(id);
+      await this.engine.requireRoom(id, paths);
       await this.protection.createProtected(volume, { [copyLabel]: copyID, [savedFilesLabel]: '' });
       const sizes = await this.engine.copy(id, paths, volume);
       const data = [...sizes.keys()].filter((path) => sizes.get(path)! > 0 && isData(path));
@@ -125,7 +125,7 @@ export class FileSaver {
       const volumeOf = ({ copyID, name }: SavedFiles) => copyVolumeName(copyID, name);
       const complete = receipts.filter((one) => copies.some(({ Name }) => Name === volumeOf(one)));
       const best = Array.from(Map.groupBy(complete, ({ containerID }) => containerID).values(), bestOf);
-      const loops = Map.groupBy(best, ({ isBrief, serviceID, copyID }) => (isBrief ? serviceID : copyID));
+      const loops = Map.groupBy(best, (one) => (one.isBrief ? one.serviceID + one.name : one.copyID));
       const kept = [...loops.values()].flatMap((all) => all.toSpliced(1, all.length - 3));
       for (const { Name } of copies)
         if (!kept.some((one) => volumeOf(one) === Name)) await this.engine.removeVolume(Name);

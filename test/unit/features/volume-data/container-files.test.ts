@@ -137,6 +137,13 @@ describe('the own files of a container', () => {
     assert.deepEqual([trash(), engine.containers.size], [[{ '/data/db': 'rows' }], 0]);
   });
 
+  it('do not keep it running on a node that returns after its task has moved', async () => {
+    await run(1, { '/data/db': 'rows' });
+    files.whileCopying = () => void assert.deepEqual(engine.running(), []);
+    await restartDaemon(() => node.tasks.clear());
+    assert.deepEqual([trash(), failure()], [[{ '/data/db': 'rows' }], undefined]);
+  });
+
   it('are saved before their node leaves the cluster', async () => {
     await run(1, { '/data/db': 'rows' });
     const saving = node.agent!.saveAllFiles();
@@ -174,6 +181,15 @@ describe('the own files of a container', () => {
     }
     await unassign(1, 2, 3, 4, 5, 6, 7, 8, 9);
     assert.deepEqual(trash().flatMap(Object.values), ['1', '3', '5', '8', '9']);
+  });
+
+  it('are kept of every replica that has crashed once', async () => {
+    for (let number = 1; number <= 5; number++) {
+      engine.exit((await run(number, { '/data/db': String(number) }, { Slot: number })).id, 1);
+      await clock.advance(1_000);
+      await end(number);
+    }
+    assert.deepEqual(trash().flatMap(Object.values), ['1', '2', '3', '4', '5']);
   });
 
   it('stay in it on a full disk, while its task ends and others run', async () => {
@@ -220,7 +236,7 @@ describe('the own files of a container', () => {
     await run(1, { '/data/db': 'rows' });
     files.whileCopying = () => new Promise(() => {});
     await end(1);
-    await clock.advance(30_000);
+    await clock.advance(10_000);
     assert.deepEqual([node.state(taskID(1)), trash()], ['shutdown', []]);
     await restartDaemon(() => {
       files.whileCopying = () => {};
