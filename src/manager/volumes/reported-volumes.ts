@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { volumePlacementOf } from '../../model/service/local-volumes.js';
 import { stackLabel } from '../../model/service/stack-label.js';
 import { isDesiredUp, isFinal } from '../../model/task/task-states.js';
 import type { OperationInit, Task, Volume, VolumeDescription, VolumeOwner, VolumeReport } from '../../model/types.js';
@@ -7,7 +8,7 @@ import { generationIn } from '../../model/volume/generations.js';
 import { nameOfVolume, storageOf } from '../../model/volume/storage.js';
 import type { View } from '../../store/view.js';
 import { updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
-import { changesUnderWay, replicaOf } from './changes.js';
+import { changesUnderWay, copyInPlaceOn, replicaOf } from './changes.js';
 import { followGenerations } from './follow-generations.js';
 import { mustNotStartEmpty, waitsOnLoss } from './lost-data.js';
 import {
@@ -18,6 +19,7 @@ import {
   volumesWithCurrentData,
   writeLocation,
 } from './replica-data.js';
+import { contentsOfVolume, dataMountsOf } from './service-data.js';
 import { namedVolumesOf, volumeNamesByNode } from './task-volumes.js';
 import { removeVolume } from './volume-operations.js';
 
@@ -101,6 +103,8 @@ function operationsOnAbsent(view: View, nodeID: string, report: VolumeReport): O
   for (const volume of view.volumesOfNode(nodeID)) {
     const name = nameOfVolume(volume);
     if (present.has(name) || volume.Description?.Alias) continue;
+    // Nodes report it only while it has a container, which a prune may remove before the volume is in the trash.
+    if (hasDataOfGlobalTask(view, volume) && !copyInPlaceOn(view, nodeID, name)) continue;
     // The node itself removes a volume after a move, which restored managers may not know of.
     const mayHaveMoved = volume.IsUnconfirmed && (volume.IsMissing || view.get('Node', nodeID)?.VolumeCheck);
     if (removedNames.has(name) && !mayHaveMoved) removed.add(volume);
@@ -114,6 +118,19 @@ function operationsOnAbsent(view: View, nodeID: string, report: VolumeReport): O
     return data.nodeID === nodeID && !hasCreatedAgain && removed.has(volumeOfData(view, data));
   });
   return [...givenUp.map((data) => writeLocation(view, { ...data, nodeID: '' })), ...operations];
+}
+
+/** Whether the task has written data to the anonymous volume that must outlast its container. */
+export const leavesDataIn = (view: View, task: Task, name: string): boolean =>
+  task.JobIteration === null &&
+  ['data', 'mixed'].includes(contentsOfVolume(view, task, name) ?? '') &&
+  volumePlacementOf(view.get('Service', task.ServiceID)?.Spec?.Labels ?? task.ServiceLabels) !== 'ignore' &&
+  dataMountsOf(view, task).some(({ kind, source }) => kind === 'anonymous' && source === name);
+
+/** No location records such an anonymous volume: it goes to the trash when its task ends. */
+export function hasDataOfGlobalTask(view: View, volume: Volume): boolean {
+  const task = view.get('Task', volume.Description?.Anonymous?.TaskID ?? '');
+  return task?.Slot === 0 && leavesDataIn(view, task, nameOfVolume(volume));
 }
 
 function hadData({ Description, Owner, IsGivenUp, IsUnwritten }: Volume): boolean {

@@ -28,7 +28,7 @@ export const isOldCopy = ({ Purpose }: Pick<VolumeCopy, 'Purpose'>): boolean =>
 export const isRemovedVolume = ({ Retired, HeirNodeID }: VolumeCopy): boolean => Boolean(Retired) && HeirNodeID === '';
 
 /** Whether the volume has data that Shoal can neither rename nor copy, as with a plugin. In the trash it stays under its name. */
-export const keepsItsName = ({ Driver, Options }: VolumeDescription): boolean =>
+export const keepsItsName = ({ Driver, Options }: Pick<VolumeDescription, 'Driver' | 'Options'>): boolean =>
   Driver === 'local' ? Object.keys(Options).length > 0 && !Options.device : Driver !== '';
 
 /** Of the containers that have `copierLabel`. */

@@ -68,7 +68,8 @@ function handBackLeftovers(view: View, { Service, Version }: TrashedObject): Ope
   return [...view.list('VolumeCopy')].flatMap((copy) => {
     const { ServiceName, TaskIndex = 0, IsHeld } = copy.Retired ?? {};
     if (!IsHeld || !Service!.Spec!.Mode?.Global || ServiceName !== Service!.Spec!.Name) return [];
-    if (TaskIndex > Version!.Index || copy.Version!.Index < Version!.Index) return [];
+    const wasLeftByUpdate = TaskIndex < Service!.SpecVersion && copy.Version!.Index < Version!.Index;
+    if (TaskIndex > Version!.Index || wasLeftByUpdate) return [];
     return updateIfUnchanged('VolumeCopy', {
       ...copy,
       Retired: { ...copy.Retired, TaskIndex: Number.MAX_SAFE_INTEGER },

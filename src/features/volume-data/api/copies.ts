@@ -14,7 +14,7 @@ import type { VolumeCopy } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import { type View, wholeView } from '../../../store/view.js';
 import { groupOfVolume } from '../changes/group.js';
-import { isOnReadyNode, mayBeTheLast } from '../changes/old-copies.js';
+import { awaitsNextTask, isOnReadyNode, mayBeTheLast } from '../changes/old-copies.js';
 import { volumeDataLabels } from '../labels.js';
 import { usersOfLeftover } from '../mounts/retire-volumes.js';
 import { isBeyondCancelling, wordsOf } from '../move-words.js';
@@ -56,6 +56,8 @@ export function discardObstacle(view: View, copy: VolumeCopy, isForced = false):
   const names = volumeNamesOf(copy);
   const [heir] = copy.Retired?.IsHeld ? usersOfLeftover(view, copy.NodeID, names[0]!) : [];
   if (heir) return `the next task of ${heir.ServiceName} is about to start with it`;
+  if (!isForced && copy.Retired?.IsHeld && awaitsNextTask(view, copy))
+    return `the next task of ${copy.Retired.ServiceName} on this node gets it back. To remove it anyway: shoal volume discard --force ${copy.ID}`;
   // Another replica may have a volume of the same name, which is no substitute.
   const isLost =
     copy.Purpose === 'standby'

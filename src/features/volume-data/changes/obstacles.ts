@@ -1,7 +1,7 @@
 import { isNodeUp } from '../../../manager/status/service-slots.js';
 import { changesUnderWay, replacesData, replicaOf } from '../../../manager/volumes/changes.js';
 import { isStillMounted } from '../../../manager/volumes/lost-data.js';
-import { currentData } from '../../../manager/volumes/replica-data.js';
+import { currentData, type ReplicaData } from '../../../manager/volumes/replica-data.js';
 import { volumeNamesByNode } from '../../../manager/volumes/task-volumes.js';
 import { unplaceableOn } from '../../../manager/volumes/trial-placement.js';
 import { unconfirmedExclusion } from '../../../manager/volumes/volume-checks.js';
@@ -135,14 +135,22 @@ function nameObstacle(
   return other && `${other.Name} on ${node} mounts a volume of that name`;
 }
 
-/** The volumes that a copy or a backup may replace. Those that existed beside a removed volume are the data of other replicas. */
+/** The replicas whose data is or was in a volume of that name, as the node would call it. */
+export const replicasWith = (view: View, name: string, nodeID: string): ReplicaData[] =>
+  [...currentData(view).values()].filter((one) => volumeNamesByNode(view, one.source, one.replica)(nodeID) === name);
+
+/** The volumes that a copy or a backup may replace. One that existed beside a removed volume is that of other replicas, unless all have it by now. */
 export function volumesReplacedBy(view: View, name: string, copy: VolumeCopy | undefined): Volume[] {
+  const servesAll = ({ NodeID }: Volume, all = replicasWith(view, name, NodeID)) =>
+    all.every(({ nodeID }) => nodeID === NodeID) &&
+    all.some(({ replica }) => replica.serviceName === copy?.Retired?.ServiceName);
   const isSibling = (volume: Volume) =>
     copy !== undefined &&
     isRemovedVolume(copy) &&
     !parseAnonymousName(name) &&
     volume.NodeID !== copy.NodeID &&
-    Date.parse(historyOf(volume)) < Date.parse(copy.StateAt);
+    Date.parse(historyOf(volume)) < Date.parse(copy.StateAt) &&
+    !servesAll(volume);
   return [...view.volumesNamed(name)].filter((volume) => !volume.IsGivenUp && !isSibling(volume));
 }
 

@@ -36,9 +36,11 @@ export function tendCopy(view: View, copy: VolumeCopy, isDue: (at_ms: number) =>
     const hasExpired = ExpiresAt !== '' && isDue(Date.parse(ExpiresAt));
     return hasExpired && !mayBeNeeded(view, copy) ? discardUnneededCopy(view, copy) : [];
   }
-  if (work === undefined && IsInPlace && awaitsRemovedTasks(view, copy)) return [];
+  if (work === undefined && IsInPlace && postponesRemoval(view, copy)) return [];
+  // The copy is written too, so that a simultaneous restore of it conflicts.
   if (work === undefined)
     return [
+      ...(copy.Retired ? [update({})] : []),
       { Action: 'create', VolumeWork: { ID: workIDOf(copy, Action), Action, NodeID, Stack, Volumes, CopyID: ID } },
     ];
   const { State, Err = '', HadData } = work.Status ?? {};
@@ -62,14 +64,15 @@ export const removeCopy = ({ ID, Version }: VolumeCopy): OperationInit => ({
 });
 
 /** A global service may be stopped, or its node drained, for longer than the trash keeps anything. */
-function awaitsNextTask(view: View, { Retired, NodeID, Volumes }: VolumeCopy): boolean {
+export function awaitsNextTask(view: View, { Retired, NodeID, Volumes }: VolumeCopy): boolean {
   const ServiceID = view.byName('Service', Retired!.ServiceName)?.ID ?? '';
   return leftoversFor(view, { ServiceID, NodeID }).some(({ Source }) => Source === Volumes[0]!.Name);
 }
 
-/** A volume is often removed right after its services. Their tasks may still write to it, or create it again. */
-function awaitsRemovedTasks(view: View, { Retired, NodeID, Stack }: VolumeCopy): boolean {
+/** The tasks of removed services may still write to the volume, or create it again. A node that is down gets no order, so a restore can leave it in place. */
+function postponesRemoval(view: View, { Retired, NodeID, Stack }: VolumeCopy): boolean {
   if (!Retired) return false;
+  if (!isOnReadyNode(view, { NodeID })) return true;
   return [...view.tasksOfNode(NodeID)]
     .filter((task) => mayRun(task) && (task.ServiceLabels[stackLabel] ?? '') === Stack)
     .some(({ DesiredState, ServiceID }) => DesiredState === 'remove' || !view.get('Service', ServiceID));

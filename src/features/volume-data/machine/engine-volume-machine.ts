@@ -3,7 +3,7 @@ import { messageOf, ShoalError } from '../../../model/errors.js';
 import type { DiskReserve } from '../../../model/node/disks.js';
 import type { Runtime } from '../../../model/runtime.js';
 import type { VolumeDescription } from '../../../model/types.js';
-import { copyVolumeName, copyVolumeNames } from '../../../model/volume/copies.js';
+import { copyVolumeName, copyVolumeNames, keepsItsName } from '../../../model/volume/copies.js';
 import type { Dialer, IdentityOf } from '../../../security/identity.js';
 import type { EngineAccess } from '../../../worker/engine/engine-requests.js';
 import { ProgramContainers, type RunningProgram } from '../../../worker/helper-containers/program-containers.js';
@@ -188,8 +188,12 @@ export class EngineVolumeMachine implements VolumeMachine {
       if (names.length > 0) await this.#containers.removeAll(names);
       // The state goes first, so that what an interruption leaves does not pass for a complete copy.
       for (const name of names) await this.#volumes.remove(name);
-      await removeSavedTasks(this.#volumes, this.options.files, inPlace);
-      await this.#volumes.removeUnused(inPlace);
+      // Another volume may have taken the name while the managers could not see it.
+      const own = (await this.#volumes.findAll(inPlace))
+        .filter(({ Driver, Options }) => keepsItsName({ Driver, Options: Options ?? {} }))
+        .map(({ Name }) => Name);
+      await removeSavedTasks(this.#volumes, this.options.files, own);
+      await this.#volumes.removeUnused(own);
     });
   }
 

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Controller, ControllerPlan, FeatureController } from '../../../manager/controllers/controller.js';
 import { isTaskRunning } from '../../../manager/reconcile/slots/task-state.js';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
-import { changesUnderWay } from '../../../manager/volumes/changes.js';
+import { changesUnderWay, copyInPlaceOn } from '../../../manager/volumes/changes.js';
 import { hostDirectoriesOf, managedDirectoriesOf } from '../../../manager/volumes/host-directories.js';
 import { hasOtherMountAt, tracksData } from '../../../manager/volumes/implicit-mounts.js';
 import { mustNotStartEmpty } from '../../../manager/volumes/lost-data.js';
@@ -120,8 +120,10 @@ function affectedServices({ kind, before, after }: Change, view: View): string[]
         : undefined;
     }
     case 'Volume': {
-      const { Description, Owner } = object as Volume;
-      return Description?.Anonymous || isImplicitName(Description?.Name ?? '') ? [Owner?.ServiceName ?? ''] : undefined;
+      const { Description, Owner, NodeID } = object as Volume;
+      const name = Description?.Name ?? '';
+      const isRelevant = Description?.Anonymous || isImplicitName(name) || copyInPlaceOn(view, NodeID, name);
+      return isRelevant ? [Owner?.ServiceName ?? ''] : undefined;
     }
     case 'VolumeLocation':
       return [(object as VolumeLocation).ServiceName];

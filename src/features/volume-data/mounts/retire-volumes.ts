@@ -5,9 +5,8 @@ import { changesUnderWay, copyInPlaceOn, replicaOf } from '../../../manager/volu
 import { hasOtherMountAt, tracksData } from '../../../manager/volumes/implicit-mounts.js';
 import { backupsOfVolume, copiesOfVolume, mustNotStartEmpty } from '../../../manager/volumes/lost-data.js';
 import { hasRun, writeLocation } from '../../../manager/volumes/replica-data.js';
-import { contentsOfVolume } from '../../../manager/volumes/service-data.js';
+import { leavesDataIn } from '../../../manager/volumes/reported-volumes.js';
 import { isStandby, lastStateOf, standbysIn } from '../../../manager/volumes/standby.js';
-import { volumePlacementOf } from '../../../model/service/local-volumes.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import { trashExpiryOf } from '../../../model/trash.js';
 import type {
@@ -25,15 +24,16 @@ import { parseAnonymousName } from '../../../model/volume/aliases.js';
 import { keepsItsName, volumeNamesOf } from '../../../model/volume/copies.js';
 import { historyOf } from '../../../model/volume/generations.js';
 import { isReplaceable, isUnpinnedTarget, mountedKeptVolumes, suitsImage } from '../../../model/volume/kept-volumes.js';
+import { isSameDriver } from '../../../model/volume/requests.js';
 import { nameOfVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
 import { mayRun } from '../changes/group.js';
-import { isOnReadyNode, removeCopy } from '../changes/old-copies.js';
+import { awaitsNextTask, isOnReadyNode, removeCopy } from '../changes/old-copies.js';
 import { removeWork, workIDOf } from '../changes/progress.js';
 import { mayLeaveBehind, stopBeforeLeaving } from './empty-volumes.js';
 import { MountIndex } from './mount-index.js';
 import { engineNameOf, implicitLocations, type MountPlan, volumeAt } from './track-mounts.js';
-import { latestTasksOf, writableMountsOf } from './writable-mounts.js';
+import { latestTasksOf } from './writable-mounts.js';
 
 // Shoal deletes the data of an anonymous volume only as a copy in the trash that has expired.
 
@@ -45,7 +45,9 @@ export function retireVolumes(planning: MountPlan): OperationInit[] {
   const held = [...view.list('VolumeCopy')].filter(
     ({ Retired, Volumes }) => Retired?.IsHeld || (Retired && Volumes.some(keepsItsName)),
   );
-  const ended = held.flatMap((copy) => endHold(index, copy, changing));
+  // Nodes may share a plugin's data, so a name that is taken on one is taken on all.
+  const taken = new Set([...changing, ...held.filter((copy) => hasSuccessor(view, copy)).flatMap(volumeNamesOf)]);
+  const ended = held.flatMap((copy) => tendHold(index, copy, taken, planning.now));
   if (ended.length > 0) return ended;
   return implicitLocations(view).flatMap((location) => {
     const { ServiceName, IsKept, Contents, NodeID } = location;
@@ -96,23 +98,34 @@ function isReplaced(index: MountIndex, service: Service, location: VolumeLocatio
   return latest !== undefined && !hasIt(latest);
 }
 
+/** Whether somebody has deleted a volume that keeps its name, and has created another under that name. */
+function hasSuccessor(view: View, { NodeID, Volumes: [removed], Histories }: VolumeCopy): boolean {
+  const volume = keepsItsName(removed!) && view.volumeOn(NodeID, removed!.Name);
+  if (!volume) return false;
+  return !isSameDriver(volume.Description!, removed!) || historyOf(volume) !== Histories[removed!.Name];
+}
+
 /** A volume that is used again stops being a copy. One that is discarded is handed to its node for removal. */
-function endHold(index: MountIndex, copy: VolumeCopy, changing: ReadonlySet<string>): OperationInit[] {
+function tendHold(index: MountIndex, copy: VolumeCopy, taken: ReadonlySet<string>, now: number): OperationInit[] {
   const { view } = index;
   const [Retired, [name = '']] = [copy.Retired!, volumeNamesOf(copy)];
   const volume = view.volumeOn(copy.NodeID, name);
   const isBack = !Retired.TaskIndex && !copy.IsDiscarded && view.byName('Service', Retired.ServiceName);
   const isTaken = Retired.TaskIndex > 0 && usersOfLeftover(view, copy.NodeID, name).some(hasRun);
-  if (isBack || isTaken || changing.has(name) || index.isMountedByName(volume ? engineNameOf(volume) : name)) {
-    const removal = view.get('VolumeWork', workIDOf(copy, 'remove'));
-    return [removeCopy(copy), ...(removal ? [removeWork(removal)] : [])];
+  const works = (['set-aside', 'remove'] as const).flatMap((one) => view.get('VolumeWork', workIDOf(copy, one)) ?? []);
+  if (isBack || isTaken || taken.has(name) || index.isMountedByName(volume ? engineNameOf(volume) : name))
+    return [removeCopy(copy), ...works.map(removeWork)];
+  if (!copy.IsDiscarded) {
+    // Its seven days begin when no task is to get it any more.
+    const ExpiresAt = awaitsNextTask(view, copy) ? '' : copy.ExpiresAt || trashExpiryOf(new Date(now).toISOString());
+    return ExpiresAt === copy.ExpiresAt ? [] : [updateIfUnchanged('VolumeCopy', { ...copy, ExpiresAt })];
   }
-  if (!copy.IsDiscarded || !Retired.IsHeld) return [];
-  // One that keeps its name is removed without being set aside.
+  if (!copy.IsInPlace) return [];
+  // One that keeps its name is removed without being set aside, even if that has been ordered.
   const IsInPlace = !copy.Volumes.some(keepsItsName);
   const released = updateIfUnchanged('VolumeCopy', { ...copy, IsInPlace, Retired: { ...Retired, IsHeld: false } });
   const location = volume && implicitLocations(view).find((one) => volumeAt(view, one) === volume);
-  if (!volume || !location) return [released];
+  if (!volume || !location) return [released, ...works.map(removeWork)];
   // If its service is deployed again, it waits for a restore.
   if (backupsOfVolume(view, copy.NodeID, name).length > 0 && mustNotStartEmpty(view, volume))
     return [released, updateIfUnchanged('Volume', { ...volume, IsMissing: true })];
@@ -127,13 +140,6 @@ export function usersOfLeftover(view: View, nodeID: string, name: string): Task[
     .filter(({ ID, KeptVolumes }) => ID === reportedID || KeptVolumes?.Mounts.some(({ Source }) => Source === name))
     .filter((task) => isDesiredUp(task) && mayRun(task) && view.get('Service', task.ServiceID));
 }
-
-/** Whether the task has written data to the anonymous volume that must outlast its container. */
-export const leavesDataIn = (view: View, task: Task, name: string): boolean =>
-  task.JobIteration === null &&
-  ['data', 'mixed'].includes(contentsOfVolume(view, task, name) ?? '') &&
-  volumePlacementOf(view.get('Service', task.ServiceID)?.Spec?.Labels ?? task.ServiceLabels) !== 'ignore' &&
-  writableMountsOf(view, task).some(({ kind, source }) => kind === 'anonymous' && source === name);
 
 /** Holds the data that an ended task has left in a volume that was not kept: that of a global service, or one that was written too late to notice. */
 export function retireLeftovers(planning: MountPlan): OperationInit[] {
@@ -156,7 +162,8 @@ export function retireLeftovers(planning: MountPlan): OperationInit[] {
     const service = view.get('Service', task.ServiceID);
     if (service && tracksData(service) && latestTasksOf(view, service).get(task.Slot) === task) continue; // it may yet be kept
     const IsUnexpected = wouldKeep(service, mount.Target);
-    return [newCopy(planning, volume, { ServiceName, TaskIndex, IsHeld: true, IsUnexpected })];
+    const copy = newCopy(planning, volume, { ServiceName, TaskIndex, IsHeld: true, IsUnexpected });
+    return [copy, updateIfUnchanged('Volume', volume)]; // its node's report is then applied again, and may no longer have it
   }
   return [];
 }

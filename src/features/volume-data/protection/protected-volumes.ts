@@ -1,6 +1,7 @@
 import { changesUnderWay, replacesData } from '../../../manager/volumes/changes.js';
 import { nodeOfData, rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
 import { currentData, volumeOfData } from '../../../manager/volumes/replica-data.js';
+import { hasDataOfGlobalTask } from '../../../manager/volumes/reported-volumes.js';
 import { isRehearsal } from '../../../model/recovery.js';
 import type { ProtectedVolumes } from '../../../model/types.js';
 import { copyVolumeName, copyVolumeNames, volumeNamesOf } from '../../../model/volume/copies.js';
@@ -9,7 +10,6 @@ import { isGeneratedName, nameOfVolume } from '../../../model/volume/storage.js'
 import type { View } from '../../../store/view.js';
 import { formerCopyID } from '../changes/endings.js';
 import { MountIndex } from '../mounts/mount-index.js';
-import { leavesDataIn } from '../mounts/retire-volumes.js';
 
 /**
  * By id of a node: the volumes that no prune may remove there, and the generations that it is to store. Protected are all copies, and every volume
@@ -47,9 +47,7 @@ export function protectedVolumes(view: View): ReadonlyMap<string, ProtectedVolum
     const [{ NodeID, Owner, Description }, name] = [volume, nameOfVolume(volume)];
     const isAnonymous = Description?.Anonymous || Description?.Alias?.Volume;
     if (((Owner?.ServiceName || Owner?.Stack) && !isAnonymous) || mounts.isMountedByName(name)) protect(NodeID, [name]);
-    // That of a global service goes to the trash when its task ends, and its node may be away then.
-    const task = view.get('Task', Description?.Anonymous?.TaskID ?? '');
-    if (task?.Slot === 0 && leavesDataIn(view, task, name)) protect(NodeID, [name]);
+    if (hasDataOfGlobalTask(view, volume)) protect(NodeID, [name]); // its node may be away when the task ends
   }
   for (const { id, volume, source, nodeID } of current) {
     // A kept anonymous volume would otherwise be removed with its first container.

@@ -8,6 +8,7 @@ import { listedVolumesOf } from '../../../api/volumes/volume-copies.js';
 import { stackOfVolume } from '../../../api/volumes/volume-stacks.js';
 import { usagesOf } from '../../../api/volumes/volumes.js';
 import { retryOnConflict } from '../../../manager/replicated-store/optimistic-updates.js';
+import { copyInPlaceOn } from '../../../manager/volumes/changes.js';
 import { shownText } from '../../../manager/volumes/shown-text.js';
 import { waitAtMost } from '../../../model/async/pause.js';
 import { toJSON } from '../../../model/encoding/message-json.js';
@@ -64,24 +65,30 @@ export async function removeEngineVolume(api: Api, context: RequestContext): Pro
   const choose = (view: View) =>
     volumesCalled(view, name)
       .filter(({ NodeID }) => response.statusCode === 404 || NodeID === api.backend.local().nodeID)
-      .filter(
-        ({ Description, Owner }) => !Description!.Anonymous && (!keepsItsName(Description!) || Owner?.ServiceName),
-      )
+      .filter(({ Description }) => !Description!.Anonymous && !keepsItsName(Description!))
       .filter(
         ({ Description }) => !Description!.Labels[copyLabel] && !Description!.Labels[volumeDataLabels.cache.name],
       );
-  const chosen = choose(await manager.read());
-  if (chosen.length === 0) return proxyRequest(api, context, api.engines.local);
-  // The client would take success to mean that the name is free.
-  if (chosen.some(({ Description }) => keepsItsName(Description!)))
-    throw new ShoalError(
-      'name-conflict',
-      `the volume ${name} would keep its name in the trash. To move it there all the same: "shoal volume rm ${name}"`,
-    );
+  const view = await manager.read();
+  if (choose(view).length === 0) {
+    const obstacle = deletionObstacle(view, name);
+    if (obstacle) throw new ShoalError('name-conflict', `the volume ${name} ${obstacle}`);
+    return proxyRequest(api, context, api.engines.local);
+  }
   const { Entries, Warnings } = await removeChosen(api, context, choose);
   if (Entries.some(({ ID }) => holdsItsName(manager.view, ID)))
     throw new ShoalError('unavailable', Warnings.join('; '));
   sendEmpty(context, 204);
+}
+
+/** The engine would delete a plugin's data for all nodes. The trash cannot stand in: clients take success to mean that the name is free. */
+function deletionObstacle(view: View, name: string): string | undefined {
+  const volumes = volumesCalled(view, name).filter(({ Description: one }) => keepsItsName(one!) && !one!.Anonymous);
+  if (volumes.some(({ NodeID }) => copyInPlaceOn(view, NodeID, name)))
+    return `is in the trash. To delete it now: "shoal trash empty ${name}"`;
+  return volumes.some(({ Owner }) => Owner?.ServiceName)
+    ? `would keep its name in the trash. To move it there all the same: "shoal volume rm ${name}"`
+    : undefined;
 }
 
 /** A kept anonymous volume also goes by the engine's name for it. */

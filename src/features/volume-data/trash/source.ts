@@ -7,7 +7,7 @@ import { complete } from '../../../model/encoding/codec.js';
 import { ShoalError } from '../../../model/errors.js';
 import { nodeNameByID } from '../../../model/node/node-names.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
-import type { Service, TrashEntry, VolumeCopy, VolumeDescription } from '../../../model/types.js';
+import type { OperationInit, Service, TrashEntry, VolumeCopy, VolumeDescription } from '../../../model/types.js';
 import { isOldCopy, isRemovedVolume, keepsItsName, volumeNamesOf } from '../../../model/volume/copies.js';
 import { isPathWithin } from '../../../model/volume/directories.js';
 import { type View, wholeView } from '../../../store/view.js';
@@ -15,8 +15,10 @@ import { discardObstacle, warningsOfDiscard } from '../api/copies.js';
 import { describeMove } from '../api/describe-move.js';
 import { planReplacementWithinStacks } from '../api/move-rights.js';
 import { requireNoOldWriter } from '../api/promotions.js';
+import { replicasWith } from '../changes/obstacles.js';
 import { isOnReadyNode, mayBeTheLast, removeCopy } from '../changes/old-copies.js';
 import { planPromotion } from '../changes/plan-replacement.js';
+import { workIDOf } from '../changes/progress.js';
 import { creationOfChange, report_ms_max } from '../changes/steps.js';
 
 export const shownNameOf = ({ Name, Alias }: VolumeDescription): string => Alias?.Directory || Name;
@@ -65,7 +67,9 @@ export const volumeTrash: TrashSource = {
       );
       return { operations: alike.map(removeCopy), warnings: [] };
     }
-    const changes = copies.map((copy) => {
+    const untouched = copies.filter((copy) => canStayInPlace(wholeView(view), copy));
+    const changes = copies.flatMap((copy) => {
+      if (untouched.includes(copy)) return [];
       const obstacle = restoreObstacle(view, copy, api.clock.now());
       if (obstacle) throw new ShoalError('failed-precondition', obstacle);
       return planReplacementWithinStacks(context.caller, view, copy, (all) =>
@@ -74,7 +78,10 @@ export const volumeTrash: TrashSource = {
     });
     for (const change of changes) requireNoOldWriter(wholeView(view), change);
     return {
-      operations: changes.flatMap((change) => creationOfChange(view, change)),
+      operations: [
+        ...untouched.flatMap((copy) => cancelRemoval(wholeView(view), copy)),
+        ...changes.flatMap((change) => creationOfChange(view, change)),
+      ],
       warnings: changes.flatMap((change) => {
         const { Volumes, HostPaths, FromNode, Warnings } = describeMove(view, change);
         const replaced = Volumes.map(
@@ -100,6 +107,18 @@ export const volumeTrash: TrashSource = {
     return plan;
   },
 };
+
+/** Whether its node has not been told of the removal, and no replica has been freed to start elsewhere. */
+function canStayInPlace(view: View, copy: VolumeCopy): boolean {
+  const isOrdered = copy.Error !== '' || view.get('VolumeWork', workIDOf(copy, 'set-aside'));
+  if (!copy.IsInPlace || !isRemovedVolume(copy) || copy.Retired!.IsHeld || isOrdered) return false;
+  return replicasWith(view, copy.Volumes[0]!.Name, copy.NodeID).length === 0;
+}
+
+function cancelRemoval(view: View, copy: VolumeCopy): OperationInit[] {
+  const volume = view.volumeOn(copy.NodeID, copy.Volumes[0]!.Name);
+  return [removeCopy(copy), ...(volume ? [updateIfUnchanged('Volume', { ...volume, IsGivenUp: false })] : [])];
+}
 
 function restoreObstacle(view: View, copy: VolumeCopy, now: number): string | undefined {
   const { ID, NodeID, Retired, Volumes, IsInPlace, UpdatedAt } = copy;

@@ -4,6 +4,7 @@ import type { Host } from '../hosts/host.js';
 import type { Story } from '../stories.js';
 import { ShoalClient } from './clients.js';
 import { type Definition, stack } from './definitions.js';
+import { hour_ms } from './removals.js';
 import { isInVolume, WatchedCluster } from './watched-cluster.js';
 
 // The shortest ways to the faults that seeds have found. A seed is another run after each change to the scenario.
@@ -57,6 +58,14 @@ class StoryScenario extends WatchedCluster {
     await this.activate();
   }
 
+  async whileDrained(act: () => Promise<void>): Promise<void> {
+    await this.setAvailability([this.home], 'drain');
+    await this.pass(6_000);
+    await act();
+    await this.activate();
+    await this.pass(6_000);
+  }
+
   async removeWithVolumes(): Promise<void> {
     const names = this.data.all().flatMap(({ host, volume }) => (host ? volume : []));
     this.removals.ask({ matches: (one) => isInVolume(one, names) });
@@ -66,6 +75,12 @@ class StoryScenario extends WatchedCluster {
   /** The newest entry of that kind. */
   async restore(kind: string): Promise<void> {
     await this.shoal(`trash restore ${(await this.listTrash()).find(({ Kind }) => Kind === kind)!.ID}`);
+  }
+
+  /** Its tasks must then find their anonymous volumes. */
+  async restoreGlobalService(): Promise<void> {
+    for (const { state } of this.data.all()) this.removals.restore(state);
+    await this.restore('stack');
   }
 
   /** Of the newest volume in the trash. */
@@ -79,6 +94,21 @@ class StoryScenario extends WatchedCluster {
     const { engine } = this.home;
     engine.exit(engine.running()[0]!.id, 1);
     await this.pass(1_000);
+  }
+
+  /** The daemon is away meanwhile, so the managers hear of the end and of the volumes at once. */
+  async crashUnseen({ isPruned }: { isPruned: boolean }): Promise<void> {
+    for (const host of this.cluster.hosts.filter((one) => one !== this.gateway)) {
+      host.kill();
+      host.engine.exit(host.engine.running()[0]!.id, 1);
+      if (isPruned) host.volumes.prune();
+      host.start();
+    }
+    await this.pass(30_000);
+  }
+
+  passDays(days: number): Promise<void> {
+    return this.skip(days * 24 * hour_ms);
   }
 }
 
@@ -152,5 +182,30 @@ export const ownerStories: readonly Story[] = [
     await owner.deploy({ storage: 'volume per slot', isGlobal: true });
     await owner.removeWithVolumes();
     await owner.restore('stack');
+  }),
+
+  ...[true, false].map((isPruned) =>
+    story(
+      `keeps a global service's anonymous volume if its container ${isPruned ? 'is pruned' : 'ends'} while the daemon is away`,
+      async (owner) => {
+        await owner.deploy({ storage: 'anonymous', isGlobal: true });
+        await owner.crashUnseen({ isPruned });
+      },
+    ),
+  ),
+
+  story("restores a global service's anonymous volume whose node was drained for eight days", async (owner) => {
+    await owner.deploy({ storage: 'anonymous', isGlobal: true });
+    await owner.whileDrained(async () => {
+      await owner.passDays(8);
+      await owner.shoal(`stack rm ${stack}`);
+      await owner.passDays(6);
+      await owner.restoreGlobalService();
+    });
+  }),
+
+  story("keeps a global service's anonymous volume when the trash is emptied during a drain", async (owner) => {
+    await owner.deploy({ storage: 'anonymous', isGlobal: true });
+    await owner.whileDrained(() => owner.shoal('trash empty'));
   }),
 ];

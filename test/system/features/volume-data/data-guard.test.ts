@@ -20,6 +20,7 @@ import { mountsIn } from '../../../../src/model/volume/spec-mounts.js';
 import type { View } from '../../../../src/store/view.js';
 import { BackupCluster } from '../../../helpers/backup-cluster.js';
 import { mounting, stackLabels } from '../../../helpers/reported-volumes.js';
+import { commandIn } from '../../../helpers/suggested-commands.js';
 
 const [hex, stable] = ['a'.repeat(64), 'shop_db.1.anon.tables'];
 
@@ -196,6 +197,18 @@ describe('the check of data before a change', () => {
     assert.deepEqual([taken().length, expires()], [1, false]);
     await run('service update --env-add A=b shop_all');
     assert.deepEqual([taken(), expires()], [[], true]);
+  });
+
+  it("empties the trash of a volume that a global service's next task awaits only by the printed command", async () => {
+    await api.addService('shop_all', 'shop', 'shop_all', [], { Mode: { Global: {} } });
+    const { ID, Status } = view.get('Task', 'task1shop_all')!;
+    report('data', hex, ID);
+    api.commit({ Action: 'observe', Task: { ID, Status: { ...Status, State: 'failed' } } });
+    lead();
+    const { out, err } = await api.shoal('trash empty');
+    assert.equal(copies().length, 1);
+    await run(commandIn(out + err, 'volume discard'));
+    assert.deepEqual(copies(), []);
   });
 
   it('lets a replica leave a node that is down only if its anonymous volume is empty', async () => {

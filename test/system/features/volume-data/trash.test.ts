@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict';
+import { workIDOf } from '../../../../src/features/volume-data/changes/progress.js';
 import { protectedVolumes } from '../../../../src/features/volume-data/protection/protected-volumes.js';
 import { reason } from '../../../../src/model/reasons/reasons.js';
 import { trash_ms } from '../../../../src/model/trash.js';
-import type { VolumeDescription } from '../../../../src/model/types.js';
+import type { VolumeCopy, VolumeDescription } from '../../../../src/model/types.js';
 import { directoryVolumeName } from '../../../../src/model/volume/aliases.js';
+import { isRemovedVolume } from '../../../../src/model/volume/copies.js';
 import { eventually } from '../../../helpers/eventually.js';
+import { localNodeID } from '../../../helpers/memory-backend.js';
 import { RecoveringCluster } from '../../../helpers/recovering-cluster.js';
 import { commandIn } from '../../../helpers/suggested-commands.js';
 
@@ -79,6 +82,19 @@ describe('a volume that is removed', () => {
     assert.deepEqual([cluster.nodes.nodesOf('db'), await trash()], [['node1'], ['data on node2']]);
   });
 
+  it('replaces an earlier copy of itself with which its service has continued on another node', async () => {
+    await cluster.deploy('', ['node2']);
+    await cluster.run('shoal volume move data node2');
+    await cluster.run('shoal service rm db && shoal volume rm data');
+    const idOf = (isIt: (copy: VolumeCopy) => boolean) => [...cluster.nodes.store.list('VolumeCopy')].find(isIt)!.ID;
+    const [earlier, removed] = [idOf(({ NodeID }) => NodeID === 'node1'), idOf(isRemovedVolume)];
+    await cluster.run(`shoal trash restore ${earlier}`);
+    await create('db', 'data');
+    assert.deepEqual(cluster.served(), [earlier]);
+    await cluster.run(`shoal trash restore ${removed}`);
+    assert.deepEqual([cluster.served(), (await trash())[0]], [[removed], 'data on node1']);
+  });
+
   describe('and whose restore fails', () => {
     const isPlaced = () => cluster.nodes.desiredUp('db')[0]!.NodeID !== '';
     beforeEach(async () => {
@@ -150,6 +166,33 @@ describe('a volume that is removed', () => {
         assert.deepEqual([exists(), cluster.nodes.store.count('VolumeCopy')], [false, 0]);
       });
 
+      for (const successor of ['a local volume', 'one of the same kind'])
+        it(`leaves the trash on all nodes once ${successor} has taken its name, and that stays`, async () => {
+          const former = cluster.nodes.engine('node1').get('cloud');
+          cluster.nodes.addNode('node2');
+          addVolume('node2', 'cloud', former);
+          await cluster.run('shoal volume rm --node node2 cloud');
+          cluster.nodes.removeVolume('node1', 'cloud');
+          if (successor !== 'a local volume') cluster.settle();
+          addVolume('node1', 'cloud', successor === 'a local volume' ? {} : former);
+          assert.deepEqual(await trash(), []);
+          pass(2 * trash_ms);
+          assert.deepEqual([exists(), cluster.nodes.engine('node2').has('cloud')], [true, true]);
+        });
+
+      it('is deleted if a leader of the previous release has ordered to set it aside', async () => {
+        const [copy] = cluster.nodes.store.list('VolumeCopy');
+        const Retired = { ...copy!.Retired, IsHeld: false };
+        const work = { ID: workIDOf(copy!, 'set-aside'), Action: 'set-aside', NodeID: 'node1', CopyID: copy!.ID };
+        cluster.nodes.commit([
+          { Action: 'update', VolumeCopy: { ...copy, IsDiscarded: true, Retired } },
+          { Action: 'create', VolumeWork: { ...work, Status: { State: 'failed', Err: 'it has a driver' } } },
+        ]);
+        cluster.nodes.settleNow();
+        const { store } = cluster.nodes;
+        assert.deepEqual([exists(), store.count('VolumeCopy'), store.count('VolumeWork')], [false, 0, 0]);
+      });
+
       it('leaves the trash on all nodes if it is restored on one', async () => {
         cluster.nodes.addNode('node2');
         addVolume('node2', 'cloud', cluster.nodes.engine('node1').get('cloud'));
@@ -168,6 +211,25 @@ describe('a volume that is removed', () => {
         assert.deepEqual([exists(), cluster.nodes.store.count('VolumeWork')], [true, 0]);
       });
     });
+
+  it("is not deleted by Docker's clients while another node has a plugin's data in use or in the trash", async () => {
+    const removal = async () => (await cluster.call('DELETE', '/volumes/cloud')).status;
+    cluster.nodes.addNode('node2', { Description: { Engine: { Plugins: [{ Type: 'Volume', Name: 'rexray' }] } } });
+    for (const name of ['cloud', 'unused']) addVolume('node2', name, { Driver: 'rexray' });
+    cluster.nodes.addNode(localNodeID);
+    (await cluster.addEngine()).handle = ({ method, url }, response) =>
+      response.writeHead(method === 'DELETE' ? 204 : 200).end(url!.includes('/containers/') ? '[]' : '{}');
+    await create('db', 'cloud,volume-driver=rexray', '--constraint node.id==node2');
+    assert.equal(await removal(), 409);
+    addVolume(localNodeID, 'cloud', { Driver: 'rexray' });
+    assert.equal(await removal(), 409);
+    assert.equal((await cluster.call('DELETE', '/volumes/unused')).status, 204);
+    await cluster.run('shoal volume rm unused');
+    const { status, body } = await cluster.call('DELETE', '/volumes/unused');
+    assert.equal(status, 409);
+    await cluster.run(commandIn(body.message));
+    assert.equal(cluster.nodes.engine('node2').has('unused'), false);
+  });
 
   it('is protected from pruning again once it is restored', async () => {
     await cluster.deploy('', []);
@@ -311,6 +373,44 @@ describe('a volume that is removed', () => {
         [cluster.nodes.nodesOf('shop_agent').sort(), cluster.nodes.directories.size, await trash()],
         [['node1', 'node2'], 2, []],
       );
+    });
+
+    it('stays in place if the stack is restored before its node is back', async () => {
+      const path = '/srv/shoal/shop/project/spool';
+      const flags = `--mode global --mount type=bind,src=${path},dst=/spool -l 'shoal.project.paths={"/spool":"./spool"}'`;
+      await cluster.run(
+        `shoal service create -d --no-resolve-image --name shop_agent -l com.docker.stack.namespace=shop ${flags} agent:1`,
+      );
+      for (const id of ['node1', 'node2']) cluster.nodes.directories.add(`${id}:${directoryVolumeName(path)}`);
+      const data = cluster.nodes.engine('node2').get('shop_data');
+      cluster.crash('node2');
+      await cluster.run('shoal stack rm --volumes shop');
+      await cluster.run('shoal trash restore shop');
+      assert.deepEqual([cluster.nodes.nodesOf('shop_agent'), await trash()], [['node1'], []]);
+      assert.equal(cluster.nodes.store.volumeOn('node2', 'shop_data')!.IsGivenUp, false);
+      cluster.nodes.setNodeState('node2', 'ready');
+      cluster.settle();
+      assert.deepEqual(cluster.nodes.nodesOf('shop_agent').sort(), ['node1', 'node2']);
+      assert.equal(cluster.nodes.directories.size, 2);
+      assert.equal(cluster.nodes.engine('node2').get('shop_data'), data);
+    });
+
+    it("can be kept in place by the stack's token too", async () => {
+      const token = await tokenOfShop();
+      cluster.crash('node2');
+      await cluster.run('shoal stack rm shop && shoal volume rm --node node2 shop_data');
+      const { status } = await cluster.call('POST', '/shoal/trash/shop_data/restore', undefined, token);
+      assert.deepEqual([status, await trash()], [200, []]);
+    });
+
+    it('is not restored while a node that went down may have set it aside', async () => {
+      await cluster.run('shoal stack rm shop');
+      cluster.nodes.unresponsiveNodes.add('node2');
+      const removal = cluster.try('shoal volume rm --node node2 shop_data');
+      await eventually(() => cluster.nodes.store.count('VolumeWork') > 0, 'the node has its order');
+      cluster.crash('node2');
+      await removal;
+      assert.match(await refusalOf('shoal trash restore shop'), /node2 has not set it aside yet/);
     });
 
     it('does not replace the volume of another replica when it is restored', async () => {
