@@ -9554,6 +9554,16 @@ components:
           description: "why it is no success, even with a good snapshot: data of its service is in no backup, or shares the repository's disk"
           items:
             type: string
+        OtherIDs:
+          type: array
+          description: "when the backup of a service is started: those of its other data"
+          items:
+            type: string
+        Refusals:
+          type: array
+          description: and why any of those could not be started
+          items:
+            type: string
         CheckedAt:
           type: string
           description: "when its repository last passed a check; '': never"

@@ -7,11 +7,12 @@ import { sendJSON } from '../../../../api/http/response.js';
 import { propose } from '../../../../api/objects/propose.js';
 import { resolveVolume } from '../../../../api/volumes/volumes.js';
 import { retryOnConflict, updateIfUnchanged } from '../../../../manager/replicated-store/optimistic-updates.js';
+import { withHostPaths } from '../../../../manager/volumes/shown-text.js';
 import { toJSON } from '../../../../model/encoding/message-json.js';
 import { ShoalError } from '../../../../model/errors.js';
 import { newID } from '../../../../model/ids.js';
 import { isRehearsal } from '../../../../model/recovery.js';
-import type { VolumeBackup } from '../../../../model/types.js';
+import type { Volume, VolumeBackup } from '../../../../model/types.js';
 import { copyLabel } from '../../../../model/volume/copies.js';
 import { nameOfVolume } from '../../../../model/volume/storage.js';
 import { type View, wholeView } from '../../../../store/view.js';
@@ -27,7 +28,7 @@ import { dumpVolume, Subjects } from '../subjects.js';
 import { describeBackup, describeBackups } from './describe-backup.js';
 import { currentVolume, fieldLike, givenRepository, requireOwnVolumes } from './requests.js';
 
-/** Answers 201 with a new run, and 200 if the same is under way: so a request whose answer was lost can be sent again. */
+/** Answers 201 with a new run, and 200 if the same is under way: so a request whose answer was lost can be sent again. A service's name stands for all its data. */
 export async function startBackup(api: Api, context: RequestContext): Promise<void> {
   const manager = requireManager(api);
   const { caller } = context;
@@ -43,37 +44,65 @@ export async function startBackup(api: Api, context: RequestContext): Promise<vo
       currentVolume(view, reference, node, '--node') ??
       dumpVolume(view, reference, node?.ID) ??
       resolveVolume(view, reference, node);
-    if (volume.Description?.Labels[copyLabel] !== undefined)
-      throw new ShoalError('failed-precondition', `${nameOfVolume(volume)} is part of a copy, which is not backed up`);
     const repository = givenRepository(caller, view, body)?.repository;
-    if (caller.stack !== '') {
-      const subjects = new Subjects(all);
-      const { subject } = subjects.ofVolume(volume);
-      const { uses } = subjects.groupWith(volume.NodeID, nameOfVolume(volume));
-      if (
-        [...uses, subject].some(
-          ({ ServiceName }) => all.byName('Service', ServiceName) && !view.byName('Service', ServiceName),
-        )
-      )
-        throw limitedError(caller, 'the backup would pause a service outside these stacks; ask an admin');
-      if (repository)
-        requireOwnVolumes(
-          caller,
-          subject.Volumes.flatMap((name) => all.volumeOn(volume.NodeID, name) ?? []),
+    const request = (volume: Volume) => {
+      if (volume.Description?.Labels[copyLabel] !== undefined)
+        throw new ShoalError(
+          'failed-precondition',
+          `${nameOfVolume(volume)} is part of a copy, which is not backed up`,
         );
-    }
-    const { record, operations } = requestBackup(
-      all,
-      { volume, repository, command, keep, isAccepted: body.boolean('Accept'), isByStackToken: caller.stack !== '' },
-      api.clock.now(),
-      api.random,
-    );
+      if (caller.stack !== '') {
+        const subjects = new Subjects(all);
+        const { subject } = subjects.ofVolume(volume);
+        const { uses } = subjects.groupWith(volume.NodeID, nameOfVolume(volume));
+        if (
+          [...uses, subject].some(
+            ({ ServiceName }) => all.byName('Service', ServiceName) && !view.byName('Service', ServiceName),
+          )
+        )
+          throw limitedError(caller, 'the backup would pause a service outside these stacks; ask an admin');
+        if (repository)
+          requireOwnVolumes(
+            caller,
+            subject.Volumes.flatMap((name) => all.volumeOn(volume.NodeID, name) ?? []),
+          );
+      }
+      const requested = requestBackup(
+        all,
+        { volume, repository, command, keep, isAccepted: body.boolean('Accept'), isByStackToken: caller.stack !== '' },
+        api.clock.now(),
+        api.random,
+      );
+      if (
+        keep &&
+        requested.record.Run?.Repository?.Location === clusterBackupSettings(all.cluster()?.Spec?.Labels).repository
+      )
+        requireRole(caller, 'admin', "removing snapshots from the cluster's repository");
+      return requested;
+    };
+    const { record, operations } = request(volume);
     const template = all.byName('Service', record.ServiceName)?.Spec?.TaskTemplate ?? null;
     if (given) authorizeNestedMounts(caller, view, template, 'running a backup command with them');
-    if (keep && record.Run?.Repository?.Location === clusterBackupSettings(all.cluster()?.Spec?.Labels).repository)
-      requireRole(caller, 'admin', "removing snapshots from the cluster's repository");
+    const info = describeBackup(view, record, api.clock.now());
+    const service = given || reference === context.params.id ? undefined : view.byName('Service', context.params.id!);
+    for (const {
+      NodeID,
+      Volumes: [name = ''],
+    } of service ? new Subjects(all).ofService(service) : []) {
+      const other = all.volumeOn(NodeID, name) ?? dumpVolume(view, name, NodeID);
+      if (!other || (node && NodeID !== node.ID) || (NodeID === record.NodeID && record.Volumes.includes(name)))
+        continue;
+      try {
+        const requested = request(other);
+        operations.push(...requested.operations);
+        info.OtherIDs.push(requested.record.ID);
+      } catch (thrown) {
+        if (!(thrown instanceof ShoalError)) throw thrown;
+        info.Refusals.push(`Incomplete: ${withHostPaths(view, thrown.message)}`);
+      }
+    }
     if (operations.length > 0) await propose(api, manager, operations);
-    sendBackup(api, context, view, record, operations.length > 0 ? 201 : 200);
+    sendJSON(context, operations.length > 0 ? 201 : 200, toJSON('VolumeBackupInfo', info));
   });
 }
 
@@ -101,8 +130,8 @@ export async function cancelBackup(api: Api, context: RequestContext): Promise<v
   });
 }
 
-function sendBackup(api: Api, context: RequestContext, view: View, record: VolumeBackup, status = 200): void {
-  sendJSON(context, status, toJSON('VolumeBackupInfo', describeBackup(view, record, api.clock.now())));
+function sendBackup(api: Api, context: RequestContext, view: View, record: VolumeBackup): void {
+  sendJSON(context, 200, toJSON('VolumeBackupInfo', describeBackup(view, record, api.clock.now())));
 }
 
 function recordByID(view: View, id: string): VolumeBackup {

@@ -37,6 +37,7 @@ export function describeBackup(view: View, record: VolumeBackup, now_ms: number)
       ...selectionWarnings(view, record),
     ],
     Defects: defectsOf(view, service && record.Location ? [service] : [], [record]),
+    ...{ OtherIDs: [], Refusals: [] },
     IsOverdue: isOverdue(record, now_ms),
     Run: Run && describeRun(view, Run),
     Last: Last && describeRun(view, Last),

@@ -69,30 +69,46 @@ export const volumeBackup = withPathOperands({
       printWarnings(context, { Warnings: [...(started.Warnings ?? []), ...shellWarnings(Command)] });
       return started;
     };
-    if (values.get(detachFlag)) return void context.out.write(`${(await start()).ID}\n`);
-    const followed = await interruptible(context, async (signal) => follow(context, await start(), lines, signal));
-    const backup = followed.Run ? await cancel(context, followed, lines) : followed;
-    const { State, SnapshotID = '', Error: error, Suspicion } = backup.Last ?? {};
-    if (State !== 'done')
-      throw new CliError(backupFailureText(backup), followed.Run ? { exitCode: interruptedExitCode } : {});
-    printWarnings(context, { Warnings: error ? [oneLine(error)] : [] });
-    if (values.get(quietFlag)) context.out.write(`${shortSnapshotID(SnapshotID)}\n`);
-    lines.message(backupSuccessText(backup));
-    if (backup.IsRepositoryDamaged)
-      context.err.write('Warning: the repository is damaged, so retention is stopped; see "shoal status"\n');
-    const defects = [...(backup.Defects ?? [])];
-    if (!Suspicion && defects.length === 0) return;
-    if (!Suspicion) throw new CliError(defects.join('\n'));
-    const options = [...repositoryFlags, nodeFlag, commandFlag, keepFlag].flatMap((flag) =>
-      values.get(flag) ? `--${flag.name} ${quoteShellWord(values.get(flag)!)}` : [],
-    );
-    const operand = shownVolumes({ ...backup, Volumes: [volume] }).map(quotePath);
-    const accept = ['shoal volume backup --accept', ...options, ...(Files ? ['--files'] : []), ...operand].join(' ');
-    defects.push(
-      `The snapshot looks wrong: ${oneLine(Suspicion)}`,
-      `Retention is stopped. If data is lost, restore it. Accept the backup only if the data is correct: ${accept}`,
-    );
-    throw new CliError(defects.join('\n'));
+    const { ended, refusals } = await interruptible(context, async (signal) => {
+      const first = await start();
+      const others = (first.OtherIDs ?? []).map((ID) => context.client.get<Backup>(pathOf({ ID })));
+      const all = [first, ...(await Promise.all(others))];
+      if (values.get(detachFlag)) context.out.write(all.map(({ ID }) => `${ID}\n`).join(''));
+      const followed = await Promise.all(
+        (values.get(detachFlag) ? [] : all).map((one) => follow(context, one, lines, signal)),
+      );
+      return { ended: followed, refusals: first.Refusals ?? [] };
+    });
+    const backups = await Promise.all(ended.map((one) => (one.Run ? cancel(context, one, lines) : one)));
+    const defects = backups.flatMap((backup) => {
+      const { State, SnapshotID = '', Error: error, Suspicion } = backup.Last ?? {};
+      if (State !== 'done') return backupFailureText(backup);
+      printWarnings(context, { Warnings: error ? [oneLine(error)] : [] });
+      if (values.get(quietFlag)) context.out.write(`${shortSnapshotID(SnapshotID)}\n`);
+      lines.message(backupSuccessText(backup));
+      if (backup.IsRepositoryDamaged)
+        context.err.write('Warning: the repository is damaged, so retention is stopped; see "shoal status"\n');
+      if (!Suspicion) return backup.Defects ?? [];
+      const options = [...repositoryFlags, nodeFlag, commandFlag, keepFlag].flatMap((flag) => {
+        const value = values.get(flag) ?? (flag === nodeFlag && backups.length > 1 && backup.Node);
+        return value ? `--${flag.name} ${quoteShellWord(value)}` : [];
+      });
+      const operand = shownVolumes({ ...backup, Volumes: [backups.length > 1 ? backup.Volumes![0]! : volume] }).map(
+        quotePath,
+      );
+      const accept = ['shoal volume backup --accept', ...options, ...(Files ? ['--files'] : []), ...operand].join(' ');
+      return [
+        ...(backup.Defects ?? []),
+        `The snapshot looks wrong: ${oneLine(Suspicion)}`,
+        `Retention is stopped. If data is lost, restore it. Accept the backup only if the data is correct: ${accept}`,
+      ];
+    });
+    const wasCancelled = backups.some(({ Last }, at) => ended[at]!.Run && Last?.State !== 'done');
+    if (defects.length + refusals.length > 0)
+      throw new CliError(
+        [...new Set([...defects, ...refusals])].join('\n'),
+        wasCancelled ? { exitCode: interruptedExitCode } : {},
+      );
   },
 });
 
