@@ -6,6 +6,7 @@ import { docker, dockerOutput, formCluster, shoal, shoalOutput, useTestLab } fro
 import { useBackupServers } from '../helpers/real-programs/backup-servers.js';
 import { loadImage } from '../helpers/real-programs/images.js';
 import { nodesReady } from '../helpers/service.js';
+import { argumentsIn } from '../helpers/suggested-commands.js';
 
 const compose = `
 x-common: &common {image: 'shoal/web:1', stop_grace_period: 1s}
@@ -78,6 +79,11 @@ describe('a cluster backup without any labels, with real engines and restic', fu
     await run('volume backup --repository /opt/disk/backups --password-secret password /srv/pages');
   });
 
+  it("saves all of a service's data for its name", async () => {
+    const told = await run('volume backup shop_api');
+    assert.deepEqual(told.match(/(?<=^Backed up )[^:]+/gm), ['shop_cache', '/srv/pages', '/opt/shop/app.conf'], told);
+  });
+
   it('saves everything once, and pauses no reader', async () => {
     // The engine remembers too few events to ask it afterwards.
     const watch = `docker -H unix://${node(1).engineSocket} events --filter event=pause >/opt/pauses 2>&1`;
@@ -107,7 +113,11 @@ describe('a cluster backup without any labels, with real engines and restic', fu
   it('brings all of it back on an empty machine', async () => {
     await run('swarm leave --force', 2);
     await node(1).crash();
-    await run(`swarm restore --force --repository ${at('repository')} --password-file ${at('password')}`, 2);
+    const restore = `swarm restore --force --repository ${at('repository')} --password-file ${at('password')}`;
+    const { stderr } = await shoal(node(2), ...splitWords(restore));
+    const [, advice = ''] = stderr.split('The restore needs your attention');
+    assert.deepEqual(advice.match(/^\w+(?= is held: .* different moments)/gm), ['shop_api'], stderr);
+    await shoalOutput(node(2), ...argumentsIn(advice, 'service update --detach --label-add'));
     assert.equal(await inTask('shop_api', 2, 'cat /pages/one /cache/rows /app.conf'), 'handbook\nrow\nconf');
     assert.equal(await inTask('shop_web', 2, 'cat /site/index /app.conf'), 'page\nconf');
   });

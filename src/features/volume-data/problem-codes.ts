@@ -94,8 +94,8 @@ declare module '../../model/status/problem-codes.js' {
      */
     'volume-backup-suspect': 'problem';
     /**
-     * Backups lack data of a service that you have not excluded, such as a directory of the system.
-     * @fix Keep the data in a named volume, or exclude it with the suggested command.
+     * Backups lack data of a service that you have not excluded, such as a directory of the system, or save its mounts at different moments.
+     * @fix Include the data as the message suggests. Exclude it only if it needs no backup.
      */
     'volume-backup-missing': 'problem';
     /**
@@ -157,8 +157,8 @@ declare module '../../model/status/problem-codes.js' {
      */
     'recovery-unfinished': 'problem';
     /**
-     * A cluster restore keeps a service stopped because its host directory has no backup.
-     * @fix Provide the data or change the mount, then start the service with the suggested command.
+     * A cluster restore keeps a service stopped because its host directory has no backup, or was saved at another moment than its other data.
+     * @fix Provide or check the data, or change the mount, then start the service with the suggested command.
      */
     'recovery-hold': 'problem';
     /**

@@ -50,13 +50,17 @@ export function kindsOf(view: View, path: string) {
   return derivedFrom(view).kinds.getOrInsertComputed(path, read);
 }
 
-/** Whether tasks may write data there that only their node has. That is assumed until nodes report otherwise. */
-function hasLocalData(view: View, { path, isWritable, upload }: HostMount): boolean {
-  if (!isWritable) return false;
+/** Sockets, devices and configuration files are no data. Any path is, until a node reports otherwise. */
+export function mayBeData(view: View, { path, upload }: Pick<HostMount, 'path' | 'upload'>): boolean {
   const kinds = kindsOf(view, path);
-  if (kinds.has('data-file')) return true;
-  if (upload?.isFile || kinds.has('file') || kinds.has('special')) return false;
-  if (!kinds.has('shared')) return true;
+  return kinds.has('data-file') || !(upload?.isFile || kinds.has('file') || kinds.has('special'));
+}
+
+/** Whether tasks may write data there that only their node has. */
+function hasLocalData(view: View, mount: HostMount): boolean {
+  const [{ path, isWritable }, kinds] = [mount, kindsOf(view, mount.path)];
+  if (!isWritable || !mayBeData(view, mount)) return false;
+  if (kinds.has('data-file') || !kinds.has('shared')) return true;
   // A local directory that tasks have used may be the share's export, or other data.
   return [...wholeView(view).list('NodePaths')].some(
     ({ ID }) =>

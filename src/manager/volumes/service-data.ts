@@ -6,7 +6,7 @@ import { isUnpinnedTarget, mountedKeptVolumes } from '../../model/volume/kept-vo
 import { uploadOf } from '../../model/volume/project-mounts.js';
 import { isNamedVolume, requestedDriverOf, storageOf, type VolumeDriver } from '../../model/volume/storage.js';
 import { type View, wholeView } from '../../store/view.js';
-import { hostPathOn, kindsOf } from './host-directories.js';
+import { hostPathOn, kindsOf, mayBeData } from './host-directories.js';
 import { hasOtherMountAt, keptMountsOf } from './implicit-mounts.js';
 import { expandedMount } from './task-volumes.js';
 
@@ -50,10 +50,10 @@ export function dataMountsOf(view: View, task: Task): DataMount[] {
     const [path, target, isWritable] = [hostPathOf(mount, driver), cleanPath(mount.Target), !mount.ReadOnly];
     if (path === undefined && isNamedVolume(mount))
       addVolume({ kind: 'named', source: mount.Source, target, isWritable }, driver);
-    if (path === undefined || isSystemPath(path)) continue;
+    if (path === undefined || isSystemPath(path) || !mayBeData(view, { path, upload: uploadOf(task.Spec!, target) }))
+      continue;
     const kinds = kindsOf(view, path);
     const isFile = kinds.has('data-file');
-    if (!isFile && (uploadOf(task.Spec!, target)?.isFile || kinds.has('file') || kinds.has('special'))) continue;
     const kind = hostPathOn(view, task.NodeID, path)?.Kind ?? 'unknown';
     const own = hostMountsOf(task.Spec).find((one) => one.target === target);
     const isDisposable = own ? isUnpinned(spec, own) : hostPathOf(written) !== undefined;

@@ -2,6 +2,7 @@ import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-
 import type { BackupRun, OperationInit, Service, VolumeBackup } from '../../../model/types.js';
 import { isNamedVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
+import { isHostPathBackup } from './host-paths.js';
 import { backupLabelsOf, isCoveredImplicitly } from './settings.js';
 import { Subjects } from './subjects.js';
 
@@ -15,7 +16,7 @@ export interface AwaitedBackups {
 
 /**
  * For a change of a service that needs a backup of all its volumes, requested at `from_ms` or later. Undefined: there is one, or the service has no backups.
- * After a failure all runs are repeated, `retry_ms` later. `view`: the whole state. Times are in milliseconds since 1970.
+ * Failed runs are repeated `retry_ms` later; once they succeed, so are those that have aged meanwhile. `view`: the whole state. Times are in milliseconds since 1970.
  */
 export function backupsBeforeChange(
   view: View,
@@ -27,13 +28,17 @@ export function backupsBeforeChange(
   if (!backupLabelsOf(view, Spec)) return undefined;
   const subjects = new Subjects(view);
   const ids = subjects.ofService(service).map((subject) => subjects.saverOf(service, subject).subject.ID);
-  const records = [...view.list('VolumeBackup')].filter(({ ID, Location }) => ids.includes(ID) && Location !== '');
-  if (!mounts.some(isNamedVolume) && records.every(({ Volumes }) => Volumes.length === 0)) return undefined;
+  const all = [...view.list('VolumeBackup')].filter(({ ID, Location }) => ids.includes(ID) && Location !== '');
+  if (!mounts.some(isNamedVolume) && all.every(({ Volumes }) => Volumes.length === 0)) return undefined;
   const isRecent = (run: BackupRun | null) => Date.parse(run?.RequestedAt ?? '') >= from_ms;
   const isAtWork = ({ Run, NextAt }: VolumeBackup) => Run !== null || Date.parse(NextAt) <= now_ms;
   // Suspect files are still what the volumes have. A suspect dump may not be.
   const hasData = (run: BackupRun | null) => Boolean(run?.SnapshotID) && !(run!.Suspicion && run!.Command.length > 0);
-  const failed = records.find(({ Last }) => isRecent(Last) && !hasData(Last))?.Last;
+  const hasFailed = ({ Last }: VolumeBackup) => isRecent(Last) && !hasData(Last);
+  // Beside saved data, a host path that has never been included counts as little as one that cannot be.
+  const isLeftOut = (record: VolumeBackup) => isHostPathBackup(record) && !record.LastGood && hasFailed(record);
+  const records = all.every(isLeftOut) ? all : all.filter((record) => !isLeftOut(record));
+  const failed = records.find(hasFailed)?.Last;
   const isAnyAtWork = records.some(isAtWork);
   // Its controller makes a run by the labels of whatever is due, and then finds the next planned time.
   const begin = (record: VolumeBackup) =>
@@ -41,9 +46,13 @@ export function backupsBeforeChange(
   if (failed) {
     const [failure, retryAt_ms] = [failed.Error || failed.Suspicion, Date.parse(failed.EndedAt) + retry_ms];
     if (isAnyAtWork) return { operations: [], failure };
-    return retryAt_ms > now_ms ? { operations: [], failure, retryAt_ms } : { operations: records.map(begin), failure };
+    return retryAt_ms > now_ms
+      ? { operations: [], failure, retryAt_ms }
+      : { operations: records.filter(hasFailed).map(begin), failure };
   }
-  const missing = records.filter(({ Last, LastGood }) => !isRecent(Last) && !isRecent(LastGood));
+  const hasAged = ({ Last }: VolumeBackup) =>
+    records.some((one) => Date.parse(one.Last?.RequestedAt ?? '') >= Date.parse(Last?.EndedAt ?? '') + retry_ms);
+  const missing = records.filter((one) => (!isRecent(one.Last) && !isRecent(one.LastGood)) || hasAged(one));
   if ((records.length > 0 || isCoveredImplicitly(Spec)) && missing.length === 0 && !isAnyAtWork) return undefined;
   return { operations: missing.filter((record) => !isAtWork(record)).map(begin) };
 }

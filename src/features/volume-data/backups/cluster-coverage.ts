@@ -1,9 +1,10 @@
 // What keeps backups from being a success although their snapshots are good: data that they lack, and a repository on the data's disk.
 
 import { newProblem, serviceProblem } from '../../../manager/status/judgement.js';
-import { kindsOf } from '../../../manager/volumes/host-directories.js';
+import { kindsOf, specsByPath } from '../../../manager/volumes/host-directories.js';
 import { tracksData } from '../../../manager/volumes/implicit-mounts.js';
 import { backupsOfVolume } from '../../../manager/volumes/lost-data.js';
+import { hasRun } from '../../../manager/volumes/replica-data.js';
 import { contentsOfVolume, futureTask } from '../../../manager/volumes/service-data.js';
 import { nodeNameByID } from '../../../model/node/node-names.js';
 import { isRehearsal } from '../../../model/recovery.js';
@@ -13,14 +14,24 @@ import type { Problem } from '../../../model/status/report.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { BackupRun, Service, Task, VolumeBackup } from '../../../model/types.js';
 import { directoryVolumeName } from '../../../model/volume/aliases.js';
+import { isPathWithin, labelledDirectoriesOf, volumeDirectoriesLabel } from '../../../model/volume/directories.js';
 import { hostMountsOf } from '../../../model/volume/host-mounts.js';
 import type { View } from '../../../store/view.js';
-import { directoryNamed } from '../mounts/aliased-volumes.js';
+import { directoryNamed, savedPathsOf } from '../mounts/aliased-volumes.js';
+import { isDataFile } from '../mounts/host-files.js';
 import { heirOfVolume } from '../mounts/inherit-volumes.js';
 import { databasesWithoutJournal, describeLeftOut, undumpedMounts } from '../mounts/left-out.js';
-import { latestTasksOf, type WritableMount, writableMountsOf } from '../mounts/writable-mounts.js';
+import { type WritableMount, writableMountsOf } from '../mounts/writable-mounts.js';
 import { clusterBackupLabels } from './cluster-labels.js';
-import { isExcludedMount, neededMountsOf, whyNotIncluded } from './host-paths.js';
+import {
+  apartText,
+  awaitsUpgrade,
+  isExcludedMount,
+  neededMountsOf,
+  ofSystem,
+  pathsSavedApart,
+  whyNotIncluded,
+} from './host-paths.js';
 import { backupLabels, inherited, optedOut } from './labels.js';
 import { backupLabelsOf, canBeCovered } from './settings.js';
 
@@ -62,7 +73,9 @@ function gapsOf(view: View, service: Service): Map<string, string> {
     why &&
     !isExcludedMount(spec, target) &&
     gaps.set(target, `the backup leaves out ${target} of ${spec.Name}: ${why}`);
-  const running = [...latestTasksOf(view, service).values()].filter(isDesiredUp);
+  const running = [...view.tasksOfService(service.ID)].filter(
+    (task) => hasRun(task) && isDesiredUp(task) && !task.OneOff,
+  );
   for (const one of running.length > 0 ? running : [futureTask(spec, 1)]) {
     const task = { ...one, Spec: spec.TaskTemplate };
     const isDump = backupLabels.command.read(labels) !== undefined;
@@ -89,13 +102,57 @@ function whyUnsaved(view: View, service: Service, task: Task, mount: WritableMou
   const isInSpec = kind !== 'directory' || hostMountsOf(task.Spec).some((one) => one.target === target);
   if (isUntracked || kind === 'driver' || !canBeCovered(spec) || !(isInSpec || directoryNamed(view, name)))
     return describeLeftOut(spec, mount);
+  const hasBackups = (one: string) => backupsOfVolume(view, task.NodeID, one).some(({ Location }) => Location);
+  // A directory that only another service manages is saved only where that service has it.
+  const isAround = (path: string) => kind === 'directory' && isPathWithin(source, path);
+  const foreign = savedPathsOf(view, spec).some(isAround)
+    ? []
+    : [...specsByPath(view).managing.keys()].filter(isAround);
+  if (task.NodeID && foreign.length > 0 && !foreign.map(directoryVolumeName).some(hasBackups))
+    return `${source} belongs to another service, which does not back it up on ${nodeNameByID(view, task.NodeID)}`;
   // The repository of a stack gets no volume of another one, which may have no backups itself.
   const volume = view.volumeOn(task.NodeID, name);
   if (stack === '' || !volume?.Owner || [volume.Owner.Stack, heirOfVolume(view, volume)].includes(stack))
     return undefined;
-  return backupsOfVolume(view, task.NodeID, name).some(({ Location }) => Location)
-    ? undefined
-    : 'it belongs to another stack';
+  return hasBackups(name) ? undefined : 'it belongs to another stack';
+}
+
+/** The command that lists the paths as directories of the service; '' if the service cannot have them. */
+function listCommand(view: View, service: Service, paths: readonly string[]): string {
+  const spec = service.Spec!;
+  const all = [...labelledDirectoriesOf(spec.Labels), ...paths];
+  const isListable = (path: string) =>
+    !isDataFile(view, path) && hostMountsOf(spec.TaskTemplate).some((one) => one.path === path && one.isWritable);
+  if (paths.length === 0 || !tracksData(service) || !paths.every(isListable)) return '';
+  return `shoal service update --detach --${volumeDirectoriesLabel.flag} ${quoteShellWord(all.join())} ${spec.Name}`;
+}
+
+/** The command excludes data only if no command includes it. */
+function adviceForGaps(view: View, service: Service, targets: readonly string[]) {
+  const spec = service.Spec!;
+  const leftOutAs = (why: string) =>
+    neededMountsOf(view, spec).filter((one) => targets.includes(one.target) && whyNotIncluded(view, spec, one) === why);
+  const lasting = targets.filter((target) => !leftOutAs(awaitsUpgrade).some((one) => one.target === target));
+  if (lasting.length === 0) return { Remedy: 'Upgrade all managers: see "shoal upgrade --help".' };
+  const hasCommand = backupLabels.command.read(spec.Labels) !== undefined;
+  const { name } = hasCommand ? backupLabels.covers : backupLabels.exclude;
+  // Moves take a listed directory along, which would harm the host in the case of /etc or /var.
+  const listable = leftOutAs(ofSystem).filter(({ path }) => /^\/(?:home|mnt|opt|srv)$/.test(path));
+  const Command = listCommand(
+    view,
+    service,
+    listable.map(({ path }) => path),
+  );
+  if (Command)
+    return {
+      Command,
+      Remedy: `Include it with this command; for a stack, set the label ${volumeDirectoriesLabel} in its file too. If it needs no backup, use the label ${name} instead.`,
+    };
+  const label = `${name}=${[...(spec.Labels[name]?.split(',') ?? []), ...lasting].join()}`;
+  return {
+    Remedy: `Keep such data in a named volume. If it ${hasCommand ? "is in the command's output, or " : ''}needs no backup, set this label; for a stack, in its file too:`,
+    Command: `shoal service update --detach --label-add ${quoteShellWord(label)} ${spec.Name}`,
+  };
 }
 
 export function coverageProblems(view: View): Problem[] {
@@ -114,18 +171,24 @@ export function coverageProblems(view: View): Problem[] {
         Details: `It has the label ${backupLabels.times}=${inherited}, but the cluster has no backup setting`,
         Remedy: 'Configure cluster backups: see --backup in "shoal swarm update --help".',
       });
-    const [gaps, hasCommand] = [gapsOf(view, service), backupLabels.command.read(spec.Labels) !== undefined];
-    if (gaps.size > 0) {
-      const { name } = hasCommand ? backupLabels.covers : backupLabels.exclude;
-      const label = `${name}=${[...(spec.Labels[name]?.split(',') ?? []), ...gaps.keys()].join()}`;
+    const gaps = gapsOf(view, service);
+    if (gaps.size > 0)
       return problem({
         Severity: 'error',
         Details: [...gaps.values()].join('; '),
-        Remedy: `Keep such data in a named volume. If it ${hasCommand ? "is in the command's output, or " : ''}needs no backup, set this label; for a stack, in its file too:`,
-        Command: `shoal service update --detach --label-add ${quoteShellWord(label)} ${spec.Name}`,
+        ...adviceForGaps(view, service, [...gaps.keys()]),
       });
-    }
-    const savesFiles = backupLabelsOf(view, spec) && !hasCommand;
+    const apart = pathsSavedApart(view, spec);
+    const Command = listCommand(view, service, apart);
+    if (apart.length > 0)
+      return problem({
+        Severity: 'warning',
+        Message: `The backup of ${spec.Name} may be inconsistent`,
+        Details: `${apartText(apart)}, so "shoal swarm restore" does not start it unasked`,
+        Remedy: `If a database spreads over these mounts, ${Command ? `this command puts them into one snapshot; for a stack, set the label ${volumeDirectoriesLabel} in its file too` : 'keep them in one directory, or in named volumes'}. List independent mounts, such as logs or uploads, in the label ${backupLabels.covers}.`,
+        Command,
+      });
+    const savesFiles = backupLabelsOf(view, spec) && !backupLabels.command.read(spec.Labels);
     const [database] = savesFiles ? databasesWithoutJournal(view, spec) : [];
     if (database === undefined) return [];
     return problem({

@@ -2,6 +2,7 @@
 
 import { canBeCopied, kindsOf, specsByPath } from '../../../manager/volumes/host-directories.js';
 import { repositoryDirectories } from '../../../manager/volumes/repository-directories.js';
+import { dataMountsOf, dataOfService, futureTask } from '../../../manager/volumes/service-data.js';
 import { featureLevelOf, newestLevel } from '../../../model/feature-level.js';
 import { stackOf } from '../../../model/service/stack-label.js';
 import type { ServiceSpec, Task, VolumeBackup } from '../../../model/types.js';
@@ -27,21 +28,26 @@ export const coveredPathsOf = (labels: ServiceSpec['Labels']): string[] =>
 
 /** Whether the owner has said that the mount at `target` needs no backup of its files. */
 export const isExcludedMount = ({ Labels }: ServiceSpec, target: string): boolean =>
-  [...(backupLabels.exclude.read(Labels) ?? []), ...coveredPathsOf(Labels)].includes(target);
+  (backupLabels.command.read(Labels) ? coveredPathsOf(Labels) : (backupLabels.exclude.read(Labels) ?? [])).includes(
+    target,
+  );
 
 /** What a restore needs besides the managed directories: writable data, unless a dump stands for it, and the files of a project that lives on a node. */
 export function neededMountsOf(view: View, spec: ServiceSpec): HostMount[] {
+  const data = dataMountsOf(view, futureTask(spec, 1));
   return hostMountsOf(spec.TaskTemplate).filter((mount) => {
-    const [{ path, target, isWritable, upload }, kinds] = [mount, kindsOf(view, mount.path)];
+    const [{ path, target }, kinds] = [mount, kindsOf(view, mount.path)];
     const isManaged = [...specsByPath(view).managing].some(
       ([one, specs]) => one === path || (isPathWithin(path, one) && specs.some((other) => isSameStack(other, spec))),
     );
     if (isManaged || kinds.has('special') || isExcludedMount(spec, target) || isUnpinned(spec, mount)) return false;
-    const isData = isWritable && (kinds.has('data-file') || !(upload?.isFile || kinds.has('file')));
-    if (isData) return !backupLabels.command.read(spec.Labels);
+    if (data.some((one) => one.target === target && one.isWritable)) return !backupLabels.command.read(spec.Labels);
     return projectPathOf(spec.Labels, target) !== undefined && !isPathWithin(path, stacksDirectory);
   });
 }
+
+export const awaitsUpgrade = 'is included once all managers are upgraded';
+export const ofSystem = 'is a directory of the system';
 
 /** Why backups cannot include the mount unasked, as a sentence about its path. */
 export function whyNotIncluded(view: View, spec: ServiceSpec, { path, target }: HostMount): string | undefined {
@@ -50,12 +56,12 @@ export function whyNotIncluded(view: View, spec: ServiceSpec, { path, target }: 
   const isSeparate = ([other, specs]: [string, ServiceSpec[]]) =>
     isInside(other) && (managing.has(other) || specs.some((one) => !isSameStack(one, spec)));
   const mount = spec.TaskTemplate!.ContainerSpec!.Mounts.find(({ Target }) => cleanPath(Target) === target);
-  if (featureLevelOf(view.cluster()) < newestLevel) return 'is included once all managers are upgraded';
   if (!canBeCopied(view, path)) return 'is a template, behind a symbolic link, or in a backup repository';
-  if (systemDirectories.test(path) && !projectPathOf(spec.Labels, target)) return 'is a directory of the system';
   if (mount?.VolumeOptions?.Subpath) return 'is mounted only in part';
   if (repositoryDirectories(view).some(isInside)) return 'contains a backup repository';
-  return mounting.entries().some(isSeparate) ? 'contains data that is restored separately' : undefined;
+  if (mounting.entries().some(isSeparate)) return 'contains data that is restored separately';
+  if (systemDirectories.test(path) && !projectPathOf(spec.Labels, target)) return ofSystem;
+  return featureLevelOf(view.cluster()) < newestLevel ? awaitsUpgrade : undefined;
 }
 
 /** Those of the service, the writable ones first. Of nested paths that the same backups include, the outermost stands for all. */
@@ -75,6 +81,20 @@ export function unlistedPathsOf(view: View, spec: ServiceSpec): string[] {
 
 export const backedUpPathsOf = (view: View, spec: ServiceSpec | null | undefined): string[] =>
   hostMountsOf(spec?.TaskTemplate).length > 0 && backupLabelsOf(view, spec) ? unlistedPathsOf(view, spec!) : [];
+
+/** The writable unlisted paths that are saved at another moment than other data of the service, unless its owner has accepted that. */
+export function pathsSavedApart(view: View, spec: ServiceSpec): string[] {
+  const paths = backedUpPathsOf(view, spec);
+  const accepted = [...coveredPathsOf(spec.Labels), ...(backupLabels.direct.read(spec.Labels) ?? [])];
+  const mounts = (paths.length === 0 ? [] : dataOfService(view, spec))
+    .filter(({ isWritable, isShared, isDisposable }) => isWritable && !isShared && !isDisposable)
+    .filter(({ target }) => !accepted.includes(target) && !isExcludedMount(spec, target));
+  const roots = new Set(mounts.map(({ source }) => paths.find((one) => `${source}/`.startsWith(`${one}/`)) ?? ''));
+  return roots.size < 2 ? [] : [...roots].filter(Boolean);
+}
+
+export const apartText = (paths: readonly string[]): string =>
+  `${paths.join(', ')} and its other data are saved at different moments, and may not match`;
 
 /** The unlisted path that has this volume name. A stack has only those of its own services. */
 export function unlistedPathNamed(view: View, name: string, stack = ''): string | undefined {

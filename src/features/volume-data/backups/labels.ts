@@ -131,7 +131,7 @@ export const backupLabels = {
     },
   }),
   covers: labelRow(`${main}.covers`, matching(/^\/[^,]*(?:,\/[^,]*)*$/, 'absolute paths, separated by commas'), {
-    help: "Mount paths whose data is in the backup command's output, or needs no backup, separated by commas",
+    help: "Mount paths whose data is in the backup command's output, or needs no backup, separated by commas. Without a command: those whose backup need not be consistent with other files",
     example: '/data,/wal',
     guide: 'backup.md',
   }),

@@ -4,11 +4,12 @@ import { stackOf } from '../../../model/service/stack-label.js';
 import { quotePath } from '../../../model/shell-words.js';
 import { joinedNames } from '../../../model/text.js';
 import type { BackupOrder, ServiceSpec } from '../../../model/types.js';
-import { isDirectoryName, parseAnonymousName } from '../../../model/volume/aliases.js';
+import { directoryVolumeName, isDirectoryName, parseAnonymousName } from '../../../model/volume/aliases.js';
 import { cleanPath, hostPathOf, isPathWithin } from '../../../model/volume/directories.js';
 import { type View, wholeView } from '../../../store/view.js';
 import { groupOfVolumes } from '../changes/group.js';
-import { isHostPathBackup } from './host-paths.js';
+import { globalUsers } from './global-services.js';
+import { backedUpPathsOf, isHostPathBackup, neededMountsOf } from './host-paths.js';
 import { backupLabels } from './labels.js';
 import { type BackupSubject, Subjects } from './subjects.js';
 
@@ -25,20 +26,35 @@ interface VolumeMount {
 /** Which volumes are read directly, and which paths are left out. */
 export function backupSelection(view: View, subject: BackupSubject): Pick<BackupOrder, 'Direct' | 'Excluded'> {
   const mounts = mountsOf(view, subject);
+  // In an unlisted host path, the settings of one mount do not reach the data that another one needs saved.
+  const needed = mounts.filter(
+    ({ spec, volume, target }) =>
+      backedUpPathsOf(view, spec).map(directoryVolumeName).includes(volume) &&
+      neededMountsOf(view, spec).some((one) => one.target === target),
+  );
+  const isNeeded = (path: string, mount: VolumeMount) =>
+    needed.some(
+      ({ subpath }) =>
+        isPathWithin(subpath, path) || (subpath.length > mount.subpath.length && isPathWithin(path, subpath)),
+    );
   const Excluded = mounts.flatMap((mount) =>
     (backupLabels.exclude.read(mount.spec.Labels) ?? [])
       .filter((path) => isInMount(path, mount, mounts))
-      .map((path) => mount.volume + mount.subpath + path.slice(mount.target.length)),
+      .map((path) => mount.subpath + path.slice(mount.target.length))
+      .flatMap((path) => (isNeeded(path, mount) ? [] : mount.volume + path)),
   );
-  const isListed = ({ spec, target }: VolumeMount) => backupLabels.direct.read(spec.Labels)?.includes(target);
   const Direct = subject.Volumes.filter((name) => {
     const all = mounts.filter(({ volume }) => volume === name);
     // The rest of a volume that is mounted in parts may be a database.
-    return all.some((mount) => isListed(mount) && (mount.subpath === '' || all.every(isListed)));
+    return (
+      all.some((mount) => isListed(mount) && (mount.subpath === '' || all.every(isListed))) &&
+      needed.every((mount) => mount.subpath === '' || isListed(mount))
+    );
   });
-  // A host path is a subject as long as one service wants it saved.
-  return { Direct, Excluded: [...new Set(Excluded)].filter((one) => !isHostPathBackup(subject) || one.includes('/')) };
+  return { Direct, Excluded: [...new Set(Excluded)] };
 }
+
+const isListed = ({ spec, target }: VolumeMount) => backupLabels.direct.read(spec.Labels)?.includes(target);
 
 /** For the paths in the service's labels that have no effect. */
 export function selectionWarnings(view: View, subject: BackupSubject): string[] {
@@ -54,7 +70,7 @@ export function selectionWarnings(view: View, subject: BackupSubject): string[] 
       .filter((path) => !mounts.some(({ target, volume }) => target === path && Direct.includes(volume)))
       .map(
         (path) =>
-          `${path} in the label ${direct} has no effect: ${spec.Name} mounts no whole volume of the backup there`,
+          `${path} in the label ${direct} has no effect: ${spec.Name} mounts no whole volume of the backup there, or a part of it has another mount without that label`,
       ),
     ...(exclude.read(spec.Labels) ?? [])
       .filter((path) => !targets.includes(path) && !mounts.some((mount) => isInMount(path, mount, mounts)))
@@ -67,7 +83,8 @@ export function selectionWarnings(view: View, subject: BackupSubject): string[] 
 /** The sentences that follow the error of a backup whose consistent copy of `volume` is too large. */
 export function directBackupOffer(view: View, subject: BackupSubject, volume: string): string {
   const mounts = mountsOf(view, subject).filter((mount) => mount.volume === volume);
-  const spec = (mounts.find(({ subpath }) => subpath === '') ?? mounts[0])?.spec;
+  const open = mounts.filter((mount) => !isListed(mount));
+  const spec = (open.find(({ subpath }) => subpath === '') ?? open[0])?.spec;
   if (spec === undefined) return '';
   const { direct, exclude } = backupLabels;
   const targets = mounts.filter((mount) => mount.spec === spec).map(({ target }) => target);
@@ -96,7 +113,11 @@ function isInMount(path: string, { spec, target }: VolumeMount, all: readonly Vo
 }
 
 function mountsOf(view: View, { ServiceName, Slot, Stack, NodeID, Volumes }: BackupSubject): VolumeMount[] {
-  const uses = [{ ServiceName, Slot }, ...groupOfVolumes(view, NodeID, Volumes).uses];
+  const global = globalUsers(view, NodeID, Volumes.filter(isDirectoryName)).map(({ Spec }) => ({
+    ServiceName: Spec!.Name,
+    Slot: 0,
+  }));
+  const uses = [{ ServiceName, Slot }, ...groupOfVolumes(view, NodeID, Volumes).uses, ...global];
   return [...Map.groupBy(uses, (use) => use.ServiceName)].flatMap(([name, [use]]) => {
     const service = view.byName('Service', name);
     if (!service?.Spec || stackOf(service) !== Stack) return [];

@@ -81,8 +81,6 @@ export function undumpedMounts(view: View, spec: ServiceSpec, task: Task): Writa
   return mounts.length < 2 ? [] : mounts.filter(({ target }) => !coveredPathsOf(spec.Labels).includes(target));
 }
 
-export { futureTask };
-
 type NamedSpec = Pick<ServiceSpec, 'Name' | 'Labels'> & Partial<ServiceSpec>;
 
 export const leftOutWarning = (operation: string, spec: NamedSpec, mount: WritableMount): string =>

@@ -15,24 +15,27 @@ import { hostMountsOf, isUnpinned } from '../../../model/volume/host-mounts.js';
 import { isReplaceable } from '../../../model/volume/kept-volumes.js';
 import { isExternalVolume } from '../../../model/volume/requests.js';
 import type { View } from '../../../store/view.js';
+import { apartText, pathsSavedApart } from '../backups/host-paths.js';
 import { backupLabels, optedOut } from '../backups/labels.js';
 import { isUnmanagedDirectory, labelledDirectory } from '../mounts/aliased-volumes.js';
 import { leftOutMounts } from '../mounts/left-out.js';
 import { writableMountsOf } from '../mounts/writable-mounts.js';
 import { isStillLost, replacementOf } from './progress.js';
 
-/** Holds the services that nothing else keeps from starting on an empty mount; or, in a rehearsal, on the real cluster's network storage. */
+/** Holds the services that nothing else keeps from starting on an empty mount, or on data of different moments; or, in a rehearsal, on the real cluster's network storage. */
 export function holdUnsafeServices(view: View, { Data }: Recovery): OperationInit[] {
   return [...view.list('Service')].flatMap((service) => {
     const spec = service.Spec!;
     const NodeID = [...view.tasksOfService(service.ID)].findLast((task) => task.NodeID !== '')?.NodeID ?? '';
     const task = { ...futureTask(spec, 1), NodeID };
+    const apart = pathsSavedApart(view, spec);
     const reasons = [
       ...leftOutReasons(view, spec, task, Data),
       ...volumeReasons(view, task, Data),
       ...globalReasons(view, spec, task, Data),
       ...anonymousReasons(view, service),
     ];
+    if (reasons.length === 0 && apart.length > 0) reasons.push(apartText(apart));
     const Labels = { ...spec.Labels, [recoveryLabels.hold.name]: [...new Set(reasons)].join('; ') };
     return reasons.length === 0 ? [] : updateIfUnchanged('Service', { ...service, Spec: { ...spec, Labels } });
   });

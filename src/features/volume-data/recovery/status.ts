@@ -50,7 +50,7 @@ export function heldServiceProblems(view: View): Problem[] {
         Severity: 'error',
         Message: `${service.Spec?.Name} is held: ${hold.read(service.Spec?.Labels)}`,
         Details: describePlaces(view, service.Spec!.Name),
-        Remedy: 'Provide the data, or change the mount. Then start it:',
+        Remedy: 'Provide or check the data, or change the mount. Then start it:',
         Command: `shoal service update --detach --label-add ${hold}=off ${service.Spec?.Name}`,
       }),
     );

@@ -218,7 +218,10 @@ async function stage(context: WorkContext): Promise<number> {
     if (isTooLarge()) {
       report({ OversizedVolume: volumes[0]! });
       const text = `it has more than ${formatBytes(unasked_bytes_max)}, which is too much to include unasked`;
-      throw new ShoalError('failed-precondition', `${text}: list it in the label ${volumeDirectoriesLabel}`);
+      throw new ShoalError(
+        'failed-precondition',
+        `${text}. A replicated service that writes to it can list it in the label ${volumeDirectoriesLabel}`,
+      );
     }
     if (error instanceof SpoiledFreeze && error.isTooLong)
       report({ OversizedVolume: volumes[measured.withMostFiles]!, HasExceededPause: true });

@@ -287,6 +287,174 @@ describe('a backup that is complete, or fails', () => {
     assert.equal((await backUp('swarm backup')).code, 0);
   });
 
+  const status = async () => (await api.shoal('status')).out;
+  const report = (ID: string, ...Paths: HostPathInit[]) =>
+    api.commit(
+      ...storeReport(
+        api.backend.view,
+        ID,
+        Paths as never,
+        Paths.map(({ Path }) => Path!),
+      ),
+    );
+  const global = { Mode: { Global: {} } };
+
+  it('goes on saving a single SQLite file after its owner has accepted the risk', async () => {
+    report('n2', { Path: '/srv/app.db', Kind: 'data-file', IsSQLite: true });
+    await run('blog_app', [bind('/srv/app.db', '/app.db')]);
+    assert.match(await status(), /list .app.db in the label shoal.volume.backup.covers/);
+    await api.shoal('service update -d --label-add shoal.volume.backup.covers=/app.db blog_app');
+    lead();
+    assert.deepEqual(saved(), [`blog_app ${directoryVolumeName('/srv/app.db')}`]);
+    assert.doesNotMatch(await status(), /SQLite/);
+  });
+
+  for (const [whose, other] of [
+    ['a global service on another node', { owner: 'blog_b.node-n3', Stack: 'blog' }],
+    ['a replica whose node is unknown', { owner: 'blog_gone.1', Stack: 'blog' }],
+    ['another stack', { owner: 'wiki_b.node-n2', Stack: 'wiki' }],
+  ] as const)
+    it(`restores the snapshot that ${whose} has of the same path only by its ID`, async () => {
+      await run('blog_a', [bind(pages, '/pages')], {}, global);
+      const Histories = historiesOf(api.backend.view, 'n2', [pagesName]);
+      const foreign = { ...snapshotOf(other.owner, pagesName), Stack: other.Stack, Histories };
+      const restore = (more = '') => api.shoal(`volume restore --dry-run --from node2 ${more}${pages}`);
+      api.setSnapshots({ ...snapshotOf('blog_a.node-n2', pagesName), Histories }, foreign);
+      assert.doesNotMatch((await restore()).out, /Snapshot 22222222/);
+      api.setSnapshots(foreign);
+      assert.match((await restore()).err, /choose one with --snapshot/);
+      assert.match((await restore('--snapshot 1111 ')).out, /Snapshot 11111111/);
+    });
+
+  describe('of a service with a volume and a host directory', () => {
+    beforeEach(() => run('blog_db', [volume('blog_one'), bind(pages, '/wal')]));
+
+    it('succeeds, but reports two moments until the suggested command puts both into one snapshot', async () => {
+      assert.equal((await backUp('swarm backup')).code, 0);
+      assert.match(await status(), /different moments/);
+      await api.shoal(argumentsIn(await status(), 'service update --detach --volume-directories').join(' '));
+      lead();
+      assert.deepEqual(saved(), [`blog_db blog_one,${pagesName}`]);
+      assert.doesNotMatch(await status(), /different moments/);
+    });
+
+    it('keeps saving both once the owner has said that they are independent', async () => {
+      await api.shoal('service update -d --label-add shoal.volume.backup.covers=/wal blog_db');
+      lead();
+      assert.deepEqual([saved().length, /different moments/.test(await status())], [2, false]);
+    });
+
+    it('saves both for the name of the service, and only the volume for its name', async () => {
+      const told = async (name: string) => (await backUp(`volume backup ${name}`)).out.match(/(?<=^Backed up )[^:]+/gm);
+      assert.deepEqual([await told('blog_db'), await told('blog_one')], [['blog_one', pages], ['blog_one']]);
+    });
+
+    describe('that cannot be saved', () => {
+      const downgrade = () =>
+        api.observeNode('node2', {
+          Description: { Hostname: 'node2', Engine: { Labels: buildLabels(previousLevel) } },
+        });
+      const awaited = (from_ms: number) => {
+        const { view } = api.backend;
+        return backupsBeforeChange(view, view.byName('Service', 'blog_db')!, {
+          from_ms,
+          now_ms: api.now,
+          retry_ms: 1000,
+        });
+      };
+      /** Returns the volumes whose backups the change has begun. */
+      function attempt(from_ms: number): string[] {
+        const operations = awaited(from_ms)?.operations ?? [];
+        if (operations.length > 0) api.commit(...operations);
+        for (api.lead(); api.works.length > 0;) api.reportBackup();
+        return operations.flatMap(({ VolumeBackup }) => VolumeBackup!.Volumes!);
+      }
+
+      it('saves the volume for the name of the service, and then fails', async () => {
+        downgrade();
+        const { code, out, err } = await backUp('volume backup blog_db');
+        assert.deepEqual([code, /^Backed up blog_one/m.test(out), /needs shoal 0.6.0/.test(err)], [1, true, true], err);
+      });
+
+      it('holds up no image update if it has never been in a backup', () => {
+        downgrade();
+        attempt(api.now);
+        assert.equal(awaited(api.now), undefined);
+      });
+
+      it('is otherwise retried alone before an image update, and the volume is saved again afterwards', () => {
+        attempt(api.now);
+        const { Description } = api.backend.view.get('Node', 'n2')!;
+        downgrade();
+        api.now += 2000;
+        const from_ms = api.now;
+        attempt(from_ms);
+        api.now += 2000;
+        assert.deepEqual(attempt(from_ms), [pagesName]);
+        api.observeNode('node2', { Description });
+        api.now += 2000;
+        assert.deepEqual(
+          [attempt(from_ms), attempt(from_ms), awaited(from_ms)],
+          [[pagesName], ['blog_one'], undefined],
+        );
+      });
+    });
+  });
+
+  describe("of a directory that contains another service's database", () => {
+    beforeEach(async () => {
+      await run('blog_files', [bind(pages, '/files')]);
+      await run('blog_db', [bind(`${pages}/db`, '/db')]);
+    });
+    const selections = async () => (await orders()).map(({ Direct, Excluded }) => [Direct, Excluded]);
+
+    it('has the database although the outer service excludes it', async () => {
+      await api.shoal('service update -d --volume-backup-exclude /files/db,/files/db/wal,/files/cache blog_files');
+      assert.deepEqual(await selections(), [[[], [`${pagesName}/cache`]]]);
+    });
+
+    it('reads it directly only if both services ask for that', async () => {
+      await api.shoal('service update -d --volume-backup-direct /files blog_files');
+      assert.deepEqual(await selections(), [[[], []]]);
+      await api.shoal('service update -d --volume-backup-direct /db blog_db');
+      assert.deepEqual(await selections(), [[[pagesName], []]]);
+    });
+
+    it('restores only the database for its service, by the suggested command', async () => {
+      api.setSnapshots(snapshotOf(`${saved()[0]!.split(' ')[0]}.1`, pagesName));
+      const { code, err } = await api.shoal('volume restore -d --force blog_db');
+      assert.equal(code, 1);
+      assert.equal((await api.shoal(`${argumentsIn(err, 'volume restore').join(' ')} -d --force`)).err, '');
+      assert.equal(api.change.Restore?.InPlace?.Path, '/db');
+    });
+  });
+
+  it("fails if a global service writes a replica's project directory on another node too", async () => {
+    await run('blog_app', [bind(pages, '/pages')], relative('/pages'));
+    await run('blog_agent', [bind(pages, '/pages')], relative('/pages'), global);
+    assert.equal((await backUp('swarm backup')).code, 0);
+    const [task] = api.backend.view.tasksOfService(api.backend.view.byName('Service', 'blog_agent')!.ID);
+    api.commit({ Action: 'create', Task: { ...task, ID: 'second', NodeID: 'n3' } });
+    lead();
+    const { code, err } = await backUp('swarm backup');
+    assert.deepEqual([code, /leaves out .pages of blog_agent: .*node3/.test(err)], [1, true], err);
+  });
+
+  it('suggests the command that includes data mounted from /srv', async () => {
+    await run('blog_app', [bind('/srv', '/data')]);
+    await api.shoal(argumentsIn(await status(), 'service update --detach').join(' '));
+    lead();
+    assert.deepEqual(saved(), [`blog_app ${directoryVolumeName('/srv')}`]);
+  });
+
+  it('suggests no exclusion for a path that only waits for the upgrade of the managers', async () => {
+    await run('blog_app', [bind(pages, '/pages')]);
+    const cluster = { ...api.backend.view.cluster()!, FeatureLevel: previousLevel };
+    api.backend.view.cluster = () => cluster; // no transaction lowers the level
+    assert.match(await status(), /once all managers are upgraded/);
+    assert.doesNotMatch(await status(), /backup.exclude/);
+  });
+
   it("fails for a repository on the data's own disk, until it is elsewhere", async () => {
     await run('blog_app', [bind(pages, '/pages')]);
     const severities = async () =>

@@ -159,7 +159,7 @@ describe('the bind mounts of a project', () => {
       const labels = { ...relative('data', 'db'), ...(schedule === 'service' && backupLabelsOf({})) };
       await runApp([bind('data'), bind('db')], labels, { db: { Kind: 'data-file', IsLinked: true } });
       assert.match((await api.shoal('status')).out, /is incomplete.*leaves out .db of shop_app: .*symbolic link/s);
-      const { err } = await api.shoal('service update -d --label-add shoal.volume.backup.covers=/db shop_app');
+      const { err } = await api.shoal('service update -d --label-add shoal.volume.backup.exclude=/db shop_app');
       assert.doesNotMatch((await api.shoal('status')).out, /incomplete/, err);
     });
 
@@ -221,7 +221,8 @@ describe('the bind mounts of a project', () => {
     await runApp([bind('data')], relative('data'));
     await api.shoal('service rm shop_app');
     lead();
-    api.setSnapshots({ Volumes: [directoryVolumeName(`${project}/data`)] });
+    const name = directoryVolumeName(`${project}/data`);
+    api.setSnapshots({ Series: `shop_app.1:${name}${api.here}`, Volumes: [name] });
     for (const command of ['backup -d', 'restore -df']) {
       const { code, err } = await api.shoal(
         `volume ${command} --repository ${bucket} --password-secret shop_key ./data`,

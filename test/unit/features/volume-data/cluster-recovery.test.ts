@@ -303,11 +303,11 @@ describe('the restore of a cluster from its repository', () => {
   describe('with a host directory that has its own snapshots', () => {
     const [media, name] = [{ Type: 'bind', Source: '/srv/media', Target: '/media' }, directoryVolumeName('/srv/media')];
 
-    function deployAndSave(service: string, node: string, mounts: MountInit[]): void {
+    function deployAndSave(service: string, node: string, mounts: MountInit[], Labels = {}): void {
       cluster.create(
         service,
         1,
-        mounting(mounts, { TaskTemplate: { Placement: { Constraints: [`node.id==${node}`] } } }),
+        mounting(mounts, { Labels, TaskTemplate: { Placement: { Constraints: [`node.id==${node}`] } } }),
       );
       cluster.settleNow();
       for (const controller of [new MountController(), backupController])
@@ -317,8 +317,17 @@ describe('the restore of a cluster from its repository', () => {
       cluster.save(`${service}.1`, { ID: `${service} media`, Series, Volumes: [name] });
     }
 
-    it('restores it beside the volume, and holds nothing', async () => {
+    it('restores it beside the volume, and holds the service, as the two may not match', async () => {
       deployAndSave('db', 'node1', [volumeMount('db'), media]);
+      cluster.save('db.1');
+      await cluster.recover();
+      cluster.finishWork();
+      assert.deepEqual([cluster.placesOf('db'), cluster.info.Data.map(({ State }) => State)], [[''], ['done', 'done']]);
+      assert.match(cluster.info.Remaining.join(), /different moments/);
+    });
+
+    it('holds nothing if the owner has said that it is independent of the volume', async () => {
+      deployAndSave('db', 'node1', [volumeMount('db'), media], { 'shoal.volume.backup.covers': '/media' });
       cluster.save('db.1');
       await cluster.recover();
       assert.deepEqual(

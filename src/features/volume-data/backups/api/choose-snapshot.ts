@@ -1,7 +1,9 @@
 import { ShoalError } from '../../../../model/errors.js';
 import type { BackupSnapshot } from '../../../../model/types.js';
+import { isDirectoryName } from '../../../../model/volume/aliases.js';
 import { shortTime } from '../../../../model/wording.js';
 import type { View } from '../../../../store/view.js';
+import { replicaName } from '../../changes/group.js';
 import { historiesOf } from '../history.js';
 import { shortSnapshotID } from '../labels.js';
 import { isOfCluster, ownerInSeries, seriesOf } from '../series.js';
@@ -27,7 +29,7 @@ export function chooseSnapshot(
     id === ''
       ? newestOfEachSeries(likely(view, preferredSnapshots(snapshots), subject))
       : snapshots.filter(({ ID }) => ID.startsWith(id));
-  if (found.length === 1 && (id !== '' || !isOfOtherSlot(view, found[0]!, subject))) return found[0]!;
+  if (found.length === 1 && (id !== '' || !isOfOtherReplica(view, found[0]!, subject))) return found[0]!;
   if (found.length === 0)
     throw new ShoalError(
       'not-found',
@@ -60,8 +62,10 @@ function likely(
   const owner = ownerInSeries(seriesOf(view, subject, false));
   const histories = Object.entries(historiesOf(view, subject.NodeID, subject.Volumes));
   // Another service that shares the data may have saved it last.
-  const isShared = ({ Series, Histories }: BackupSnapshot) =>
-    !Series.startsWith(`${subject.ServiceName}.`) && histories.some(([name, history]) => Histories[name] === history);
+  const isShared = (one: BackupSnapshot) =>
+    !one.Series.startsWith(`${subject.ServiceName}.`) &&
+    isOfSamePlace(view, one, subject) !== false &&
+    histories.some(([name, history]) => one.Histories[name] === history);
   const ofReplica = snapshots.filter((one) => ownerInSeries(one.Series) === owner || isShared(one));
   if (ofReplica.length === 0) return snapshots;
   const newest = ofReplica.findLast(({ Series }) => isOfCluster(view, Series));
@@ -69,12 +73,28 @@ function likely(
   return ofReplica.filter((one) => !isOfCluster(view, one.Series) || groupOf(one) === groupOf(newest!));
 }
 
-function isOfOtherSlot(view: View, { Series }: BackupSnapshot, subject: BackupSubject | undefined): boolean {
-  const [, service] = /^(.+)\.(?:\d+|node-\w+)$/.exec(ownerInSeries(Series)) ?? [];
+/** Whether it was saved for the subject's stack and on its node; undefined if that is no longer known. Histories are times, and do not tell. */
+function isOfSamePlace(
+  view: View,
+  { Series, Stack, Volumes }: BackupSnapshot,
+  subject: BackupSubject,
+): boolean | undefined {
+  const owner = ownerInSeries(Series);
+  const saver = [...view.list('VolumeBackup')].find(
+    (one) => replicaName(one) === owner && Volumes.includes(one.Volumes[0]!),
+  );
+  const node = /\.node-(\w+)$/.exec(owner)?.[1] ?? saver?.NodeID;
+  return Stack === subject.Stack && (node === undefined ? undefined : subject.NodeID.startsWith(node));
+}
+
+/** A host path has the same name on every node and in every stack, whatever its data. */
+function isOfOtherReplica(view: View, snapshot: BackupSnapshot, subject: BackupSubject | undefined): boolean {
+  const owner = ownerInSeries(snapshot.Series);
+  if (!subject || !isOfCluster(view, snapshot.Series) || owner === ownerInSeries(seriesOf(view, subject, false)))
+    return false;
+  const [, service] = /^(.+)\.(?:\d+|node-\w+)$/.exec(owner) ?? [];
   return (
-    subject !== undefined &&
-    isOfCluster(view, Series) &&
-    service === subject.ServiceName &&
-    ownerInSeries(Series) !== ownerInSeries(seriesOf(view, subject, false))
+    service === subject.ServiceName ||
+    !(isOfSamePlace(view, snapshot, subject) ?? !snapshot.Volumes.every(isDirectoryName))
   );
 }

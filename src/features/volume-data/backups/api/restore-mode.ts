@@ -9,10 +9,12 @@ import type { BackupSnapshot, Node, RestoreOrder, Volume } from '../../../../mod
 import { quotedValue } from '../../../../model/validate/check.js';
 import { isDirectoryName } from '../../../../model/volume/aliases.js';
 import { cleanPath, isPathWithin } from '../../../../model/volume/directories.js';
+import { hostMountsOf } from '../../../../model/volume/host-mounts.js';
 import { nameOfVolume } from '../../../../model/volume/storage.js';
 import type { View } from '../../../../store/view.js';
 import { damagedRepositoryText } from '../../machine/backup-machine.js';
 import { directoryNamed } from '../../mounts/aliased-volumes.js';
+import { unlistedPathNamed } from '../host-paths.js';
 import { shortSnapshotID } from '../labels.js';
 import { isReplacedData } from '../replaced-data.js';
 import { backupSelection } from '../selection.js';
@@ -45,12 +47,13 @@ export function requestedPath(body: JSONBody): string {
   return cleanPath(names.join('/'));
 }
 
-/** The fields of the order that say how the data gets into the volumes. `Path`: of a restore in place. */
+/** The fields of the order that say how the data gets into the volumes. `Path`: of a restore in place. `reference`: what the caller has named. */
 export function restoreMode(
   view: View,
   restore: FoundRestore,
   body: JSONBody,
   Path: string | undefined,
+  reference: string,
 ): Partial<RestoreOrder> {
   const { snapshot, name, as, from } = restore;
   const id = shortSnapshotID(snapshot.ID);
@@ -76,6 +79,15 @@ export function restoreMode(
     throw new ShoalError(
       'failed-precondition',
       `the snapshot ${id} has only what a restore has replaced: run "${commandFor(snapshot.Path)} --snapshot ${id}"`,
+    );
+  const root = unlistedPathNamed(view, name) ?? '/';
+  const [own] = hostMountsOf(view.byName('Service', reference)?.Spec?.TaskTemplate)
+    .flatMap(({ path }) => (isPathWithin(path, root) ? path : []))
+    .sort();
+  if (own && own !== root && !as && (Path ?? '/') === '/')
+    throw new ShoalError(
+      'failed-precondition',
+      `${reference} mounts only ${own}, which is saved as a part of ${root}: run "${commandFor(own.slice(root.length))} --snapshot ${id}"`,
     );
   if (Path && as) throw new ShoalError('invalid-argument', '--as cannot be combined with --path or --in-place');
   if (Path) return { InPlace: complete('InPlaceRestore', { Path, Command: commandFor(body.string('Path') && Path) }) };

@@ -63,7 +63,8 @@ export async function startRestore(api: Api, context: RequestContext, isInPlace 
   const path = isInPlace ? requestedPath(body) : undefined;
   const found = await findRestore(api, context, await manager.read(), body, body.string('As'));
   const restore = path && body.string('Path') ? { ...found, sources: [found.name] } : found;
-  const plan = (view: View) => planned(api, context.caller, view, restore, restoreMode(view, restore, body, path));
+  const plan = (view: View) =>
+    planned(api, context.caller, view, restore, restoreMode(view, restore, body, path, context.params.id!));
   if (path && path !== '/') {
     plan(await manager.read()); // its refusals say more
     await requireSavedPath(api, context, restore, path);
