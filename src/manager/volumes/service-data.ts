@@ -8,7 +8,7 @@ import { isNamedVolume, requestedDriverOf, storageOf, type VolumeDriver } from '
 import { type View, wholeView } from '../../store/view.js';
 import { hostPathOn, kindsOf, mayBeData } from './host-directories.js';
 import { hasOtherMountAt, keptMountsOf } from './implicit-mounts.js';
-import { expandedMount } from './task-volumes.js';
+import { expandedMount, namedVolumesOf } from './task-volumes.js';
 
 /** A place outside its container where a task has data. */
 export interface DataMount {
@@ -84,6 +84,7 @@ export function dataMountsOf(view: View, task: Task): DataMount[] {
 /** Whether the task has data that its successor on another node would not have, or an anonymous volume that may not be reported yet. */
 export const hasDataOnNode = (view: View, task: Task): boolean =>
   task.Spec?.ContainerSpec?.Mounts.some(({ Type, Source }) => Type === 'volume' && Source === '') ||
+  namedVolumesOf(view, task).some(({ storage }) => storage === 'folder') || // nobody knows whether other nodes have it
   dataMountsOf(view, task).some(({ kind, isWritable, isShared }) => !isShared && (isWritable || kind !== 'directory'));
 
 /** What data a new task of the service would have, with the anonymous volumes that it would take over. */

@@ -167,6 +167,21 @@ describe('rebalancing', () => {
         },
       },
     },
+    'a volume that is a file system of its node': {
+      TaskTemplate: {
+        ContainerSpec: {
+          Image: 'db',
+          Mounts: [
+            {
+              Type: 'volume',
+              Source: 'data',
+              Target: '/data',
+              VolumeOptions: { DriverConfig: { Options: { type: 'zfs', device: 'LABEL=data' } } },
+            },
+          ],
+        },
+      },
+    },
     'a folder of its node': {
       TaskTemplate: { ContainerSpec: { Image: 'db', Mounts: [{ Type: 'bind', Source: '/srv', Target: '/data' }] } },
     },
