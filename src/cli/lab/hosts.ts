@@ -129,7 +129,7 @@ export const labEngine: CommandSpec = {
 
 const restartFlag = booleanFlag(
   'restart',
-  'Also check each node as shoal upgrade does, and restart its daemon with the new build',
+  'Also run the checks of an upgrade on each node, and restart its daemon with the new build',
 );
 
 export const labInstall: CommandSpec = {
