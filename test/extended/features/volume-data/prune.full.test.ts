@@ -98,6 +98,7 @@ describe('the protection from docker system prune', function () {
       'a promotion is offered',
       60_000,
     );
+    await run(`node update --label-add shoal.powered-off=${new Date().toISOString()} ${worker().name}`);
     await run('volume promote data');
     assert.equal(await inDatabase(manager(), 'cat /data/file'), 'kept');
     await run('service update --volume-copies=0 db');

@@ -72,11 +72,11 @@ export class OwnFiles {
     return this.#isOfCrashLoop(container) || this.#prunedUnsaved.has(state);
   }
 
-  /** Of a service's containers that crash, the trash keeps the first and the last two. */
+  /** Of a replica's containers that crash, the trash keeps the first and the last two. */
   #isOfCrashLoop(container: SimulatedContainer): boolean {
     const own = this.tasks.get(taskOf(container))!;
     const crashed = [...this.tasks.values()].filter(
-      ({ ServiceID, Status }) => ServiceID === own.ServiceID && Status?.State === 'failed',
+      ({ ServiceID, Slot, Status }) => ServiceID === own.ServiceID && Slot === own.Slot && Status?.State === 'failed',
     );
     return crashed.length >= 3 && crashed.includes(own);
   }

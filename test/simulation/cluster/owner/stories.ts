@@ -101,7 +101,10 @@ class StoryScenario extends WatchedCluster {
     for (const host of this.cluster.hosts.filter((one) => one !== this.gateway)) {
       host.kill();
       host.engine.exit(host.engine.running()[0]!.id, 1);
-      if (isPruned) host.volumes.prune();
+      if (isPruned) {
+        this.ownFiles.recordPrune(host);
+        host.volumes.prune();
+      }
       host.start();
     }
     await this.pass(30_000);
