@@ -102,6 +102,7 @@ class StoryScenario extends WatchedCluster {
       host.kill();
       host.engine.exit(host.engine.running()[0]!.id, 1);
       if (isPruned) {
+        this.data.check();
         this.ownFiles.recordPrune(host);
         host.volumes.prune();
       }
