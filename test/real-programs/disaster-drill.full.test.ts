@@ -246,9 +246,9 @@ describe('a cluster with one backup setting', function () {
     assert.match(stderr, /shop_db waits for shop_data/, stdout + stderr);
     assert.match(stderr, /the directory \/srv\/notes has data/);
     await sh(node(4), 'mv /srv/notes /srv/notes.old');
-    for (const line of stderr.match(/(?<=shoal )volume rm --node \S+ \w+/g)!) {
+    for (const line of new Set(stderr.match(/(?<=shoal )volume rm --node \S+ \w+/g) ?? assert.fail(stderr))) {
       // The restored manager knows the volume only after its node's first report.
-      await eventually(async () => ((await shoal(node(4), ...splitWords(line))).code === 0 ? undefined : line));
+      await succeeds(() => type(node(4), line));
     }
     await shoal(node(4), 'swarm', 'restore', '--resume');
     await allRespond(node(4));
