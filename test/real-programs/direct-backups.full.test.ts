@@ -203,7 +203,7 @@ describe('a server whose volumes fill most of its disk', function () {
       assert.doesNotMatch(files, /d\/config/);
       assert.match(capabilities, /^CapPrm:\s0+2\n$/, 'every thread has only DAC_OVERRIDE');
 
-      const id = (await type('volume backup -q uploads')).trim();
+      const id = (await type('volume backup -q --accept uploads')).trim(); // the large files are empty now
       await inside('ln -sfn old /data/d', 'uploads');
       await type(`volume restore -f --snapshot ${id} --path /d files`);
       assert.equal(await inside('readlink /data/d', 'uploads'), '/shoal-repository');
