@@ -48,9 +48,12 @@ exit 0`;
 /** Those of the engine, and of 0.5.0. */
 const builtInRules = ['-A DOCKER-USER -j RETURN', '-A DOCKER-USER -m mark --mark 0x53000000/0xff000000 -j ACCEPT'];
 
-/** Such a rule sees the same in both versions. */
+/** These options see the same in both versions. */
+const unaffectedOption = /^(?:-[Aijmps]|--(?:ctorig\w+|ctdir|ctstate|comment|reject-with|src-range))$/;
+
 const matchesOnlyPublishedPort = (rule: string): boolean =>
-  rule.includes(' --ctorigdstport ') && !/ (?:-d|--dports?|--ports|--dst-range) /.test(rule);
+  rule.includes(' --ctorigdstport ') &&
+  rule.split(' ').every((word) => !word.startsWith('-') || unaffectedOption.test(word));
 
 const ownRulesIn = (lines: readonly string[]): string[] => [
   ...new Set(

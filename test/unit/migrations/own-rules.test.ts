@@ -35,6 +35,8 @@ describe("the check of a node's own firewall rules", () => {
   it('passes without such rules, if what they see does not change, or outside a cluster', async () => {
     await check(oldTable, builtIn);
     await check(oldTable, own.replace('-m tcp --dport 80', '-m conntrack --ctorigdstport 8080 --ctdir ORIGINAL'));
+    const bySet = '-m conntrack --ctorigdstport 8080 -m set --match-set containers dst';
+    await assert.rejects(check(oldTable, own.replace('-m tcp --dport 80', bySet)), /--match-set/);
     await check(`${oldTable}\ntable ip docker-bridges`, own);
     await check('table ip shoal {\n\tchain before_iptables {\n}\n}', own);
     rmSync(join(directory, 'node.json'));
