@@ -6,7 +6,6 @@ import { docker, dockerOutput, formCluster, shoal, shoalOutput, useTestLab } fro
 import { useBackupServers } from '../helpers/real-programs/backup-servers.js';
 import { loadImage } from '../helpers/real-programs/images.js';
 import { nodesReady } from '../helpers/service.js';
-import { argumentsIn } from '../helpers/suggested-commands.js';
 
 const compose = `
 x-common: &common {image: 'shoal/web:1', stop_grace_period: 1s}
@@ -55,6 +54,11 @@ describe('a cluster backup without any labels, with real engines and restic', fu
     );
     await inTask('shop_api', 1, 'echo handbook >/pages/one; echo row >/cache/rows');
     await run(`swarm update --backup manual --backup-repository ${at('repository')} --backup-password password`);
+  });
+
+  it('fails for mounts that are saved at different moments, until the owner calls them independent', async () => {
+    assert.match(await failure('swarm backup'), /shop_api may be inconsistent: .srv.pages and its other data/m);
+    await run('service update --detach --label-add shoal.volume.backup.covers=/pages shop_api');
   });
 
   it('fails for a directory that is too large, and saves the rest', async () => {
@@ -114,10 +118,7 @@ describe('a cluster backup without any labels, with real engines and restic', fu
     await run('swarm leave --force', 2);
     await node(1).crash();
     const restore = `swarm restore --force --repository ${at('repository')} --password-file ${at('password')}`;
-    const { stderr } = await shoal(node(2), ...splitWords(restore));
-    const [, advice = ''] = stderr.split('The restore needs your attention');
-    assert.deepEqual(advice.match(/^\w+(?= is held: .* different moments)/gm), ['shop_api'], stderr);
-    await shoalOutput(node(2), ...argumentsIn(advice, 'service update --detach --label-add'));
+    await run(restore, 2);
     assert.equal(await inTask('shop_api', 2, 'cat /pages/one /cache/rows /app.conf'), 'handbook\nrow\nconf');
     assert.equal(await inTask('shop_web', 2, 'cat /site/index /app.conf'), 'page\nconf');
   });

@@ -1,4 +1,4 @@
-// What keeps backups from being a success although their snapshots are good: data that they lack, and a repository on the data's disk.
+// What keeps backups from being a success although their snapshots are good: data that they lack or have from different moments, and a repository on the data's disk.
 
 import { newProblem, serviceProblem } from '../../../manager/status/judgement.js';
 import { kindsOf, specsByPath } from '../../../manager/volumes/host-directories.js';
@@ -37,11 +37,13 @@ import { backupLabelsOf, canBeCovered } from './settings.js';
 
 const hasClusterBackups = (view: View) => clusterBackupLabels.times.read(view.cluster()?.Spec?.Labels) !== undefined;
 
-export function defectsOf(view: View, services: Iterable<Service>, records: readonly VolumeBackup[]): string[] {
-  const gaps = [...services].flatMap((service) => [...gapsOf(view, service).values()]);
+export function defectsOf(view: View, services: readonly Service[], records: readonly VolumeBackup[]): string[] {
+  const gaps = services.flatMap((service) => [...gapsOf(view, service).values()]);
+  const mismatches = services.flatMap((service) => inconsistencyOf(view, service) ?? []);
   const runs = records.flatMap(({ Last }) => (Last?.IsOnOwnDisk ? Last : []));
   return [
     ...gaps.map((gap) => `Incomplete: ${gap}. To include or exclude it, see "shoal status".`),
+    ...mismatches.map(({ Message, Details }) => `${Message}: ${Details}. See "shoal status".`),
     ...new Set(runs.map((run) => `${ownDiskText(view, run)}. ${ownDiskRemedy}`)),
   ];
 }
@@ -178,23 +180,30 @@ export function coverageProblems(view: View): Problem[] {
         Details: [...gaps.values()].join('; '),
         ...adviceForGaps(view, service, [...gaps.keys()]),
       });
-    const apart = pathsSavedApart(view, spec);
-    const Command = listCommand(view, service, apart);
-    if (apart.length > 0)
-      return problem({
-        Severity: 'warning',
-        Message: `The backup of ${spec.Name} may be inconsistent`,
-        Details: `${apartText(apart)}, so "shoal swarm restore" does not start it unasked`,
-        Remedy: `If a database spreads over these mounts, ${Command ? `this command puts them into one snapshot; for a stack, set the label ${volumeDirectoriesLabel} in its file too` : 'keep them in one directory, or in named volumes'}. List independent mounts, such as logs or uploads, in the label ${backupLabels.covers}.`,
-        Command,
-      });
-    const savesFiles = backupLabelsOf(view, spec) && !backupLabels.command.read(spec.Labels);
-    const [database] = savesFiles ? databasesWithoutJournal(view, spec) : [];
-    if (database === undefined) return [];
-    return problem({
-      Severity: 'warning',
-      Details: `the backup has the SQLite database ${database}, but not its journal, which lies outside the mount. It may lack recent transactions, or be inconsistent if one was being written`,
-      Remedy: `Keep the database in a mounted directory or volume. To accept the risk, list ${database} in the label ${backupLabels.covers}.`,
-    });
+    const inconsistency = inconsistencyOf(view, service);
+    return inconsistency ? problem({ Severity: 'error', ...inconsistency }) : [];
   });
+}
+
+/** Why a database might not be whole after a restore. Only the owner knows whether it would be. */
+function inconsistencyOf(view: View, service: Service) {
+  const spec = service.Spec!;
+  const Message = `The backup of ${spec.Name} may be inconsistent`;
+  const apart = pathsSavedApart(view, spec);
+  const Command = listCommand(view, service, apart);
+  if (apart.length > 0)
+    return {
+      Message,
+      Details: `${apartText(apart)}, so "shoal swarm restore" does not start it unasked`,
+      Remedy: `If a database spreads over these mounts, ${Command ? `this command puts them into one snapshot; for a stack, set the label ${volumeDirectoriesLabel} in its file too` : 'keep them in one directory, or in named volumes'}. List independent mounts, such as logs or uploads, in the label ${backupLabels.covers}.`,
+      Command,
+    };
+  const savesFiles = backupLabelsOf(view, spec) && !backupLabels.command.read(spec.Labels);
+  const [database] = savesFiles ? databasesWithoutJournal(view, spec) : [];
+  if (database === undefined) return undefined;
+  return {
+    Message,
+    Details: `it has the SQLite database ${database}, but not its journal, which lies outside the mount and may have recent transactions`,
+    Remedy: `Keep the database in a mounted directory or volume. To accept the risk, list ${database} in the label ${backupLabels.covers}.`,
+  };
 }

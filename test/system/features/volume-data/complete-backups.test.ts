@@ -329,13 +329,15 @@ describe('a backup that is complete, or fails', () => {
   describe('of a service with a volume and a host directory', () => {
     beforeEach(() => run('blog_db', [volume('blog_one'), bind(pages, '/wal')]));
 
-    it('succeeds, but reports two moments until the suggested command puts both into one snapshot', async () => {
-      assert.equal((await backUp('swarm backup')).code, 0);
+    it('fails until the suggested command puts both into one snapshot', async () => {
+      const { code, out, err } = await backUp('swarm backup');
+      assert.deepEqual([code, /blog_db may be inconsistent: .* different moments/.test(out + err)], [1, true]);
       assert.match(await status(), /different moments/);
       await api.shoal(argumentsIn(await status(), 'service update --detach --volume-directories').join(' '));
       lead();
       assert.deepEqual(saved(), [`blog_db blog_one,${pagesName}`]);
       assert.doesNotMatch(await status(), /different moments/);
+      assert.equal((await backUp('swarm backup')).code, 0);
     });
 
     it('keeps saving both once the owner has said that they are independent', async () => {

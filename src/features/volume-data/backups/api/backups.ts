@@ -109,7 +109,10 @@ export async function startBackup(api: Api, context: RequestContext): Promise<vo
 export async function listBackups(api: Api, context: RequestContext): Promise<void> {
   const view = await requireManager(api).read();
   const labelled = [...view.list('VolumeBackup')].filter(({ Location }) => Location);
-  const [Backups, Defects] = [describeBackups(view, api.clock.now()), defectsOf(view, view.list('Service'), labelled)];
+  const [Backups, Defects] = [
+    describeBackups(view, api.clock.now()),
+    defectsOf(view, [...view.list('Service')], labelled),
+  ];
   sendJSON(context, 200, toJSON('VolumeBackupList', { Warnings: [], Backups, Defects }));
 }
 
