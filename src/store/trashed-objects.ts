@@ -1,9 +1,18 @@
 import { encode } from '../model/encoding/codec.js';
 import { stackOf } from '../model/service/stack-label.js';
-import type { Deployment, GitSource, Operation, Service, Transaction, TrashedObject } from '../model/types.js';
+import type {
+  Deployment,
+  GitSource,
+  Operation,
+  Service,
+  ServiceSpec,
+  Transaction,
+  TrashedObject,
+} from '../model/types.js';
 import type { ObjectKind } from './kinds.js';
 import { referencedNetworkIDs } from './networks.js';
 import type { StagedChanges } from './staged-changes.js';
+import type { View } from './view.js';
 
 /** In the order of a restore. */
 export const trashedKinds = ['Secret', 'Config', 'Deployment', 'Network', 'Service', 'GitSource'] as const;
@@ -50,4 +59,14 @@ export function trashedObjectOf(
 export function formerCreationOf(staged: StagedChanges, kind: ObjectKind, id: string): string | undefined {
   const trashed = trashedKinds.find((one) => one === kind);
   return trashed && staged.get('TrashedObject', id)?.[trashed]?.CreatedAt;
+}
+
+/** Many pipelines remove a stack before they deploy it. So a stack's service that was in the trash under the same name is the former version of a new one. */
+export function removedNamesakeOf(view: View, spec: ServiceSpec): Service | undefined {
+  const stack = stackOf({ Spec: spec });
+  if (stack === '') return undefined;
+  const trashed = [...view.list('TrashedObject')].findLast(
+    ({ Stack, Service }) => Stack === stack && Service?.Spec?.Name === spec.Name,
+  );
+  return trashed?.Service ?? undefined;
 }

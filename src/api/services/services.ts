@@ -24,6 +24,7 @@ import { placementWarnings } from '../../model/service/placement-labels.js';
 import { serviceMode } from '../../model/service/service-mode.js';
 import { withEffectiveDefaults, withStoredDefaults } from '../../model/service/spec-defaults.js';
 import type { OperationInit, Service, ServiceSpec } from '../../model/types.js';
+import { removedNamesakeOf } from '../../store/trashed-objects.js';
 import type { View } from '../../store/view.js';
 import { authorizeImage } from '../access/image-rules.js';
 import { withAllVolumes } from '../access/visible-view.js';
@@ -116,14 +117,15 @@ async function inspect(api: Api, context: RequestContext): Promise<void> {
 async function create(api: Api, context: RequestContext): Promise<void> {
   const manager = requireManager(api);
   const body = await readSpec(api, context);
-  const given = withProtections(api.beforeDeployment?.byName('Service', body.Name)?.Spec, body); // a deployment may replace a service
   const id = newID(api.random);
-  const isNamed = given.Name !== '';
+  const isNamed = body.Name !== '';
   let Warnings: string[] | null = null;
   for (let attemptsLeft = attemptsMax; ; attemptsLeft--) {
+    const view = await manager.read();
+    const former = api.beforeDeployment?.byName('Service', body.Name) ?? removedNamesakeOf(view, body);
+    const given = withProtections(former?.Spec, body);
     const spec = withStoredDefaults(isNamed ? given : { ...given, Name: generateServiceName(api.random) });
     validateSpecAndTemplates(spec);
-    const view = await manager.read();
     await rejectLocalNetworks(api, view, spec);
     const warnings = [...keptProtectionWarnings(body, spec), ...warningsOf(view, spec)];
     const checks = resolveSpecReferences(view, spec);

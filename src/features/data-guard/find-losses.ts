@@ -1,4 +1,5 @@
 import type { OperationInit, Service } from '../../model/types.js';
+import { removedNamesakeOf } from '../../store/trashed-objects.js';
 import { type View, wholeView } from '../../store/view.js';
 import { anonymousOfRemoved, anonymousOfUpdate } from './anonymous-losses.js';
 import { type DataChange, type DataLoss, viewAfter } from './data-change.js';
@@ -33,7 +34,7 @@ export function findDataLosses(
   const created = written.filter(({ Spec }) => !before.byName('Service', Spec!.Name));
   return [
     ...created.flatMap((service) => [
-      ...lossesOfCreated(change, service),
+      ...(lossesSinceRemoval(change, service) ?? lossesOfCreated(change, service)),
       ...renamedWriters(change, service, ids, isFromDocker),
     ]),
     ...created.flatMap((service) => reopenedRoutes(change, service)),
@@ -44,6 +45,14 @@ export function findDataLosses(
     ...openedRoutes(change, services),
     ...nodes.flatMap((node) => lossesOfNode(change, node, movesVolumes)),
   ];
+}
+
+/** Compares a new service with its former version, as if it were updated. Undefined if the trash has none. */
+function lossesSinceRemoval({ before, after }: DataChange, next: Service): DataLoss[] | undefined {
+  const old = removedNamesakeOf(before, next.Spec!);
+  if (old === undefined) return undefined;
+  const change = { before: viewAfter(before, [{ Action: 'create', Service: old }]), after };
+  return [...openedPorts(old, next), ...openedRoutes(change, [old]), ...mountLosses(change, old, next)];
 }
 
 function lossesOfService(change: DataChange, old: Service, isFromDocker: boolean): DataLoss[] {

@@ -9,8 +9,9 @@ import { directoryVolumeName, parseAnonymousName } from '../../model/volume/alia
 import { cleanPath, hostPathOf, isPathWithin } from '../../model/volume/directories.js';
 import { isUnpinnedTarget } from '../../model/volume/kept-volumes.js';
 import { projectPathOf } from '../../model/volume/project-mounts.js';
+import { isSameDriver } from '../../model/volume/requests.js';
 import { mountAt, mountsIn } from '../../model/volume/spec-mounts.js';
-import { isNamedVolume, nameOfVolume, storageOf } from '../../model/volume/storage.js';
+import { isNamedVolume, nameOfVolume, requestedDriverOf, storageOf } from '../../model/volume/storage.js';
 import type { View } from '../../store/view.js';
 import type { DataChange, DataLoss } from './data-change.js';
 
@@ -24,7 +25,7 @@ export function mountLosses({ before, after }: DataChange, old: Service, next: S
   return mountsIn(old.Spec).flatMap((mount): DataLoss | [] => {
     const [Source, Target] = [sourceOfMount(mount), cleanPath(mount.Target)];
     if (mount.ReadOnly || Source === '' || isUnpinnedTarget(next.Spec, Target)) return [];
-    const isSame = (one: Mount) => sourceOfMount(one) === Source && subpathOf(one) === subpathOf(mount);
+    const isSame = (one: Mount) => hasSameData(one, mount) && subpathOf(one) === subpathOf(mount);
     const successor = mountAt(next.Spec, Target);
     if (successor && isSame(successor)) return [];
     const path = projectPathOf(old.Spec!.Labels, Target);
@@ -78,9 +79,16 @@ export function lossesOfCreated({ before, after }: DataChange, service: Service)
     .filter((loss, at, all) => all.findIndex(({ message }) => message === loss.message) === at);
 }
 
+/** The name of a volume says nothing about the export of a file server that its options name. */
+function hasSameData(a: Mount, b: Mount): boolean {
+  const driver = requestedDriverOf(a);
+  const isExport = driver.Driver === 'local' && storageOf(driver) === 'shared';
+  return sourceOfMount(a) === sourceOfMount(b) || (isExport && isSameDriver(driver, requestedDriverOf(b)));
+}
+
 const subpathOf = ({ VolumeOptions }: Mount) => VolumeOptions?.Subpath ?? '';
 
-/** Where tasks of the service have run with the mount, if it has data of their node. */
+/** Where tasks of the service have run with the mount, if it has data. */
 export function nodesWithData(view: View, { ID, Spec }: Service, mount: Mount): string[] {
   const path = hostPathOf(mount);
   const directory =
@@ -96,7 +104,7 @@ export function nodesWithData(view: View, { ID, Spec }: Service, mount: Mount): 
   ];
   const hasData = (user: Task | VolumeLocation) => {
     const volume = volumeOfData(view, { replica: replicaOf(user), source, nodeID: user.NodeID });
-    return volume && !volume.IsMissing && !volume.IsGivenUp && storageOf(volume.Description!) === 'local';
+    return volume && !volume.IsMissing && !volume.IsGivenUp && storageOf(volume.Description!) !== 'memory';
   };
   return users
     .filter((user) => view.get('Node', user.NodeID) && (directory || hasData(user)))

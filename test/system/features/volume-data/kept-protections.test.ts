@@ -110,6 +110,44 @@ describe('a protection of a service', () => {
     await cluster.change(`${site('', { name: 'app' })} -d ${/--accept-data-loss=\S+/.exec(refusal)![0]}`);
     await cluster.change('service rm shop_app');
     await cluster.change(`${site()} -d`);
+    assert.equal(labels()['shoal.http.routes.a.allow'], subnet);
+  });
+
+  describe('that is removed and created again', () => {
+    async function recreate(own: object, more = {}, status = 201): Promise<string> {
+      await cluster.change('service rm shop_web');
+      const TaskTemplate = { ContainerSpec: { Image: cluster.push('1') } };
+      const spec = { Name: 'shop_web', Labels: { ...stackLabels('shop'), ...own }, TaskTemplate, ...more };
+      const answer = await cluster.api.call('POST', '/services/create', spec);
+      assert.equal(answer.status, status, answer.text);
+      return answer.text;
+    }
+
+    it('stays', async () => {
+      await cluster.change(`service update -d --http-allow ${subnet} --publish-add 127.0.0.1:5432:5432 shop_web`);
+      assert.match(await recreate(route, publishing(5432, 5432)), /keeps .*shoal\.http\.allow/);
+      assert.deepEqual([labels()['shoal.http.allow'], addresses()], [subnet, ['127.0.0.1']]);
+    });
+
+    it('is not replaced by a public port', async () => {
+      await cluster.change(`${site(allow)} -d`);
+      assert.match(await recreate({}, publishing(8080), 400), /ends the protected route of shop_web/);
+    });
+
+    it('is not left out of a Traefik router', async () => {
+      await cluster.change('swarm update --http-labels traefik');
+      const open = {
+        'traefik.enable': 'true',
+        'traefik.http.routers.web.rule': 'Host(`b.test`)',
+        'traefik.http.services.web.loadbalancer.server.port': '80',
+      };
+      await send({
+        ...open,
+        'traefik.http.routers.web.middlewares': 'office',
+        'traefik.http.middlewares.office.ipallowlist.sourcerange': subnet,
+      });
+      assert.match(await recreate(open, {}, 400), /serves b\.test without its IP allow list/);
+    });
   });
 
   it("keeps a port's address, also at another published port, until the port goes or gets another one", async () => {

@@ -171,8 +171,9 @@ describe('the bind mounts of a project', () => {
       { db: { Kind: 'data-file', IsSQLite: true } },
     );
     assert.match((await api.shoal('status')).out, /SQLite database \/db, but not its journal/);
+    assert.match((await api.call('GET', '/shoal/volume-backups')).body.Defects.join(), /but not its journal/);
     await api.shoal('service update -d --label-add shoal.volume.backup.covers=/db shop_app');
-    assert.doesNotMatch((await api.shoal('status')).out, /incomplete/);
+    assert.doesNotMatch((await api.shoal('status')).out, /incomplete|inconsistent/);
   });
 
   it('are shown by their paths in errors and in the status', async () => {
@@ -213,6 +214,8 @@ describe('the bind mounts of a project', () => {
       api.shoal(
         `service create -d --no-resolve-image --name shop_app -l com.docker.stack.namespace=shop --mount type=bind,src=${project}/${name},dst=/data lab/bb`,
       );
+    assert.match((await create('dta')).err, /was refused.*To keep it, leave \.\/data mounted at \/data/s);
+    await api.shoal('trash empty');
     assert.match((await create('dta')).err, /was refused.*To keep it, mount \.\/data at \/data/s);
     assert.equal((await create('data')).code, 0);
   });
@@ -249,9 +252,10 @@ describe('the bind mounts of a project', () => {
     );
   });
 
-  it('are named, like volumes, when their service is created again without them', async () => {
+  it('are named, like volumes, when their service is created again without them after it has left the trash', async () => {
     await runApp([bind('data')], relative('data'));
     await api.shoal('stack rm shop');
+    await api.shoal('trash empty');
     lead();
     const create = 'service create -d --no-resolve-image --label com.docker.stack.namespace=shop';
     for (const [name, data] of [
