@@ -10,3 +10,9 @@ export const clusterEntryName = 'cluster';
 export function trashExpiryOf(removedAt: string): string {
   return new Date((Date.parse(removedAt) || 0) + trash_ms).toISOString();
 }
+
+/** A crash loop or a recurring job could fill any disk, so the trash keeps what the first and the last two runs of each day have left. `series`: the oldest first. */
+export function keptOfSeries<T>(series: readonly T[], timeOf: (run: T) => number): T[] {
+  const days = Map.groupBy(series, (run) => new Date(timeOf(run)).toISOString().slice(0, 10));
+  return [...days.values()].flatMap((runs) => runs.toSpliced(1, runs.length - 3));
+}

@@ -319,7 +319,7 @@ export class ClusterMember {
     return this.#worker.verifyNetworks();
   }
 
-  /** Has the node's tasks stop before it leaves, as in an update, and saves the files of their containers. Best effort. */
+  /** Has the node's tasks stop before it leaves, as in an update, and saves the files of their containers. Throws only if those would be lost. */
   async drain(): Promise<void> {
     const worker = this.#worker;
     if (worker !== undefined && !this.#isLastManager) await drainNode(this.#leaveContext, worker);

@@ -104,7 +104,7 @@ function operationsOnAbsent(view: View, nodeID: string, report: VolumeReport): O
     const name = nameOfVolume(volume);
     if (present.has(name) || volume.Description?.Alias) continue;
     // Nodes report it only while it has a container, which a prune may remove before the volume is in the trash.
-    if (hasDataOfGlobalTask(view, volume) && !copyInPlaceOn(view, nodeID, name)) continue;
+    if (hasUnlocatedData(view, volume) && !copyInPlaceOn(view, nodeID, name)) continue;
     // The node itself removes a volume after a move, which restored managers may not know of.
     const mayHaveMoved = volume.IsUnconfirmed && (volume.IsMissing || view.get('Node', nodeID)?.VolumeCheck);
     if (removedNames.has(name) && !mayHaveMoved) removed.add(volume);
@@ -122,15 +122,15 @@ function operationsOnAbsent(view: View, nodeID: string, report: VolumeReport): O
 
 /** Whether the task has written data to the anonymous volume that must outlast its container. */
 export const leavesDataIn = (view: View, task: Task, name: string): boolean =>
-  task.JobIteration === null &&
   ['data', 'mixed'].includes(contentsOfVolume(view, task, name) ?? '') &&
   volumePlacementOf(view.get('Service', task.ServiceID)?.Spec?.Labels ?? task.ServiceLabels) !== 'ignore' &&
   dataMountsOf(view, task).some(({ kind, source }) => kind === 'anonymous' && source === name);
 
-/** No location records such an anonymous volume: it goes to the trash when its task ends. */
-export function hasDataOfGlobalTask(view: View, volume: Volume): boolean {
+/** No location records the anonymous volume of a job or a global service: it goes to the trash when its task ends. */
+export function hasUnlocatedData(view: View, volume: Volume): boolean {
   const task = view.get('Task', volume.Description?.Anonymous?.TaskID ?? '');
-  return task?.Slot === 0 && leavesDataIn(view, task, nameOfVolume(volume));
+  if (!task || (task.Slot !== 0 && !task.JobIteration)) return false;
+  return leavesDataIn(view, task, nameOfVolume(volume));
 }
 
 function hadData({ Description, Owner, IsGivenUp, IsUnwritten }: Volume): boolean {

@@ -1,13 +1,12 @@
 import { stackOf } from '../../model/service/stack-label.js';
 import { trashExpiryOf } from '../../model/trash.js';
 import type { OperationInit, VolumeReport } from '../../model/types.js';
-import { copyVolumeName } from '../../model/volume/copies.js';
 import {
   isOfSavedFiles,
-  type SavedFiles,
   savedFilesIn,
   savedFilesLabel,
   savedFilesOf,
+  savedVolumeOf,
 } from '../../model/volume/saved-files.js';
 import type { View } from '../../store/view.js';
 import { updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
@@ -15,8 +14,9 @@ import { updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
 /** Makes the trash list the files of containers that the node has saved. `rest`: the report without receipts, and without what is still being saved. */
 export function followSavedFiles(view: View, NodeID: string, report: VolumeReport, now: string) {
   const names = new Set(report.Volumes.map(({ Name }) => Name));
-  const volumeOf = ({ copyID, name }: SavedFiles) => copyVolumeName(copyID, name);
-  const complete = report.Volumes.flatMap((one) => savedFilesIn(one) ?? []).filter((one) => names.has(volumeOf(one)));
+  const complete = report.Volumes.flatMap((one) => savedFilesIn(one) ?? []).filter((one) =>
+    names.has(savedVolumeOf(one)),
+  );
   const operations = complete.flatMap((saved): OperationInit | [] => {
     if (view.get('VolumeCopy', saved.copyID)) return [];
     // The labels of a container are its owner's choice, so they do not say whose it is.
@@ -38,10 +38,10 @@ export function followSavedFiles(view: View, NodeID: string, report: VolumeRepor
   // The node has removed them. Without any volumes, its disk may not be mounted.
   for (const copy of report.IsIncomplete || names.size === 0 ? [] : view.list('VolumeCopy')) {
     const saved = copy.NodeID === NodeID && !copy.IsDiscarded && savedFilesOf(copy);
-    if (saved && !names.has(volumeOf(saved)))
+    if (saved && !names.has(savedVolumeOf(saved)))
       operations.push(updateIfUnchanged('VolumeCopy', { ...copy, IsDiscarded: true }));
   }
-  const shown = new Set(complete.map(volumeOf));
+  const shown = new Set(complete.map(savedVolumeOf));
   const Volumes = report.Volumes.filter((one) => !isOfSavedFiles(one) || shown.has(one.Name));
   return { operations, rest: { ...report, Volumes } };
 }

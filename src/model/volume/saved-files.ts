@@ -1,4 +1,5 @@
 import type { VolumeCopy, VolumeDescription } from '../types.js';
+import { copyVolumeName } from './copies.js';
 
 // The files of a container that its node has given up are a copy with one volume. The labels of a volume cannot change, so the node creates an empty one
 // beside it once the files are complete: the *receipt*. That stays as long as the container, so that what was deleted from the trash is not saved again.
@@ -21,6 +22,8 @@ export interface SavedFiles {
   /** The container ended by itself soon after its creation, as in a crash loop. */
   isBrief: boolean;
 }
+
+export const savedVolumeOf = ({ copyID, name }: SavedFiles): string => copyVolumeName(copyID, name);
 
 /** No stack can create a volume with such a name: it has no underscore. */
 export const receiptName = (copyID: string): string => `shoal-saved-${copyID}`;

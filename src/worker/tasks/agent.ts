@@ -11,6 +11,7 @@
 
 import * as features from '../../features/node.js';
 import { Limiter } from '../../model/async/limiter.js';
+import { ShoalError } from '../../model/errors.js';
 import { isNetworkAttachment } from '../../model/task/network-attachment.js';
 import { isFinal } from '../../model/task/task-states.js';
 import type { Assignments, AttachNetworkRequestInit, NodeDescription, Task, TaskStatus } from '../../model/types.js';
@@ -294,11 +295,13 @@ export class Agent {
     return [...this.controllers.values()].flatMap((controller) => controller.remainingStopGrace_ms ?? []);
   }
 
-  /** For a node that leaves its cluster, and then removes all containers. Never rejects. */
+  /** For a node that leaves its cluster, and then removes all containers. Throws if files cannot be saved. */
   async saveAllFiles(): Promise<void> {
     const { engine, disposal, node } = this.context;
-    for (const { id, labels } of await engine.list({ [labelNames.nodeID]: node.id }).catch(() => []))
-      await disposal.trySave(id, this.controllers.get(labels[labelNames.taskID] ?? '')?.current);
+    for (const { id, name, labels } of await engine.list({ [labelNames.nodeID]: node.id }).catch(() => [])) {
+      const failure = await disposal.trySave(id, this.controllers.get(labels[labelNames.taskID] ?? '')?.current);
+      if (failure) throw new ShoalError('failed-precondition', `leaving would remove ${name}, but ${failure}`);
+    }
   }
 
   /** Sends queued status reports immediately. */

@@ -30,7 +30,7 @@ export class ContainerDisposal {
   constructor(private readonly node: DisposalOptions) {}
 
   /** Never rejects: nothing may keep a container from stopping. */
-  prepareStop(id: string, task: Task | undefined): Promise<void> {
+  prepareStop(id: string, task: Task): Promise<void> {
     return waitAtMost(this.node.clock, beforeStop_ms_max, (end) => void this.trySave(id, task).then(() => end()));
   }
 

@@ -9,6 +9,8 @@ import type { AttachedNetwork } from '../networks/node-networks.js';
 import type { TaskContext } from './task-context.js';
 
 const poll_ms = 200;
+/** A prune takes a stopped container, so its files are saved unless it is about to start. Longer than the default restart delay. */
+const unsavedWait_ms_max = 10_000;
 
 /** Makes the container of an earlier task (Task.ReusedContainerID) this task's. Labels cannot change, so its name says whose it is: see `currentLabels`. */
 export class ContainerReuse {
@@ -55,7 +57,9 @@ export class ContainerReuse {
 
   /** Gives the container the task's addresses, and then its name. Resolves with false if the engine refuses. */
   async take(container: Container, attached: readonly AttachedNetwork[]): Promise<boolean> {
-    const { engine, features, changeLimiter } = this.context;
+    const { engine, features, changeLimiter, clock, disposal } = this.context;
+    if (Date.parse(this.task.StartAfter) - clock.now() > unsavedWait_ms_max)
+      await disposal.trySave(container.id, this.task);
     for (const feature of features) await feature.beforeReuse?.(container);
     this.#formerName = container.name;
     await changeLimiter

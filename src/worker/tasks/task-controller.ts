@@ -419,7 +419,7 @@ export class TaskController {
 
   /** A task that counts as running may be replaced or removed at once, and managers keep only the anonymous volumes that they know. */
   private async awaitVolumeReport({ volumeNames = [] }: Container): Promise<void> {
-    if (this.task.OneOff || this.task.JobIteration !== null) return; // theirs are never kept
+    if (this.task.OneOff) return; // its own are never kept
     await this.context.volumes?.awaitReport(volumeNames, this.startAborted.signal);
   }
 

@@ -23,7 +23,7 @@ export function describeStorage(target: TaskTarget, container: InspectedContaine
   if (mount === undefined) {
     const below = container.Mounts.map(({ Destination }) => Destination).filter((one) => containsPath(path, one));
     const except = below.length === 0 ? '' : ` (except ${joinedNames(below.sort(), 'and')})`;
-    warnings.push(`${path}${except} is not in a volume or bind mount: the copy is lost when the task is replaced`);
+    warnings.push(`${path}${except} is not in a volume or bind mount: the next task will not have the copy`);
   } else if (/^[0-9a-f]{64}$/.test(mount.Name ?? '') && !target.task.KeptVolumes?.Mounts.length) {
     warnings.push(`${mount.Destination} is an anonymous volume: the next task may start with an empty one`);
   }

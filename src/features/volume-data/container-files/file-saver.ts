@@ -4,6 +4,7 @@ import { SerialQueue } from '../../../model/async/serial-queue.js';
 import { codeOf, messageOf, ShoalError } from '../../../model/errors.js';
 import { volumePlacementOf } from '../../../model/service/local-volumes.js';
 import { taskIDInName } from '../../../model/task/task-names.js';
+import { keptOfSeries } from '../../../model/trash.js';
 import type { Task } from '../../../model/types.js';
 import { copyLabel, copyVolumeName } from '../../../model/volume/copies.js';
 import { unpinnedLabel } from '../../../model/volume/host-mounts.js';
@@ -13,6 +14,7 @@ import {
   type SavedFiles,
   savedFilesIn,
   savedFilesLabel,
+  savedVolumeOf,
 } from '../../../model/volume/saved-files.js';
 import type { EngineVolumes } from '../../../worker/engine/engine.js';
 import type { NodeContext } from '../../../worker/tasks/node-feature.js';
@@ -20,7 +22,7 @@ import { isByproductPath, isScratchPath, parentsOf } from '../../../worker/volum
 import type { CopyVolumes } from '../machine/copy-volumes.js';
 import type { VolumeProtection } from '../protection/volume-protection.js';
 
-/** Of a replica's containers that have ended by themselves within this time, the first and the last two are kept. */
+/** A container that has ended by itself within this time is one of a crash loop, or of a job. */
 const brief_ms = 3_600_000;
 /** For a receipt. A directory with more subdirectories is a program's own index, into which nobody mounts a volume. */
 const directories_max = { all: 100, siblings: 20 };
@@ -104,7 +106,7 @@ export class FileSaver {
     await this.#queue
       .run(() => copy().finally(() => this.#removeSurplus()))
       .catch((cause) => {
-        const advice = `To go on without them, run "docker rm ${container.name}" on that node`;
+        const advice = `To go on without them, run "docker rm -f ${container.name}" on that node`;
         throw new ShoalError(codeOf(cause), `its files cannot go to the trash: ${messageOf(cause)}. ${advice}`, {
           cause,
         });
@@ -122,13 +124,12 @@ export class FileSaver {
       const own = (await this.engine.volumes.list()).filter(isOfSavedFiles);
       const copies = own.filter(({ Labels }) => copyLabel in Labels);
       const receipts = own.flatMap((one) => savedFilesIn(one) ?? []).sort((a, b) => a.savedAt_ms - b.savedAt_ms);
-      const volumeOf = ({ copyID, name }: SavedFiles) => copyVolumeName(copyID, name);
-      const complete = receipts.filter((one) => copies.some(({ Name }) => Name === volumeOf(one)));
+      const complete = receipts.filter((one) => copies.some(({ Name }) => Name === savedVolumeOf(one)));
       const best = Array.from(Map.groupBy(complete, ({ containerID }) => containerID).values(), bestOf);
       const loops = Map.groupBy(best, (one) => (one.isBrief ? one.serviceID + one.name : one.copyID));
-      const kept = [...loops.values()].flatMap((all) => all.toSpliced(1, all.length - 3));
+      const kept = [...loops.values()].flatMap((all) => keptOfSeries(all, ({ savedAt_ms }) => savedAt_ms));
       for (const { Name } of copies)
-        if (!kept.some((one) => volumeOf(one) === Name)) await this.engine.removeVolume(Name);
+        if (!kept.some((one) => savedVolumeOf(one) === Name)) await this.engine.removeVolume(Name);
       for (const one of receipts)
         if (!kept.includes(one) && !(await this.engine.inspect(one.containerID)))
           await this.engine.removeVolume(receiptName(one.copyID));

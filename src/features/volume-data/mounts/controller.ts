@@ -258,13 +258,11 @@ function removeUnusedAliases({ view }: MountPlan): OperationInit[] {
       .map((location) => volumeAt(view, location)),
   );
   const managed = new Set([...view.list('Service')].flatMap(({ Spec }) => managedDirectoriesOf(view, Spec)));
-  const inPlace = [...view.list('VolumeCopy')].filter(({ IsInPlace }) => IsInPlace);
   const changing = new Set(changesUnderWay(view).flatMap(volumeNamesOf));
   const isUsed = (volume: Volume) => {
     const name = nameOfVolume(volume);
     if (located.has(volume) || volume.SupersededBy) return true;
-    if (volume.IsGivenUp)
-      return inPlace.some((copy) => copy.NodeID === volume.NodeID && volumeNamesOf(copy).includes(name));
+    if (volume.IsGivenUp) return copyInPlaceOn(view, volume.NodeID, name) !== undefined;
     const { Directory } = volume.Description!.Alias!;
     const savesIt = (one: Service) =>
       stackOf(one) === volume.Owner?.Stack && backedUpPathsOf(view, one.Spec).includes(Directory);

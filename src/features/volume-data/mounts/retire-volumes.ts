@@ -8,7 +8,7 @@ import { hasRun, writeLocation } from '../../../manager/volumes/replica-data.js'
 import { leavesDataIn } from '../../../manager/volumes/reported-volumes.js';
 import { isStandby, lastStateOf, standbysIn } from '../../../manager/volumes/standby.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
-import { trashExpiryOf } from '../../../model/trash.js';
+import { keptOfSeries, trashExpiryOf } from '../../../model/trash.js';
 import type {
   KeptContents,
   OperationInit,
@@ -141,7 +141,7 @@ export function usersOfLeftover(view: View, nodeID: string, name: string): Task[
     .filter((task) => isDesiredUp(task) && mayRun(task) && view.get('Service', task.ServiceID));
 }
 
-/** Holds the data that an ended task has left in a volume that was not kept: that of a global service, or one that was written too late to notice. */
+/** Holds the data that an ended task has left in a volume that was not kept: that of a job or a global service, or one that was written too late to notice. */
 export function retireLeftovers(planning: MountPlan): OperationInit[] {
   const { view } = planning;
   const index = new MountIndex(view);
@@ -160,12 +160,32 @@ export function retireLeftovers(planning: MountPlan): OperationInit[] {
     if (held.has(name) || usersOfLeftover(view, volume.NodeID, name).length > 0) continue;
     const { ServiceName, CreatedIndex: TaskIndex } = task;
     const service = view.get('Service', task.ServiceID);
-    if (service && tracksData(service) && latestTasksOf(view, service).get(task.Slot) === task) continue; // it may yet be kept
-    const IsUnexpected = wouldKeep(service, mount.Target);
+    const isKeepable = service !== undefined && tracksData(service) && !task.JobIteration;
+    if (isKeepable && latestTasksOf(view, service).get(task.Slot) === task) continue; // it may yet be kept
+    const IsUnexpected = isKeepable && wouldKeep(service, mount.Target);
     const copy = newCopy(planning, volume, { ServiceName, TaskIndex, IsHeld: true, IsUnexpected });
-    return [copy, updateIfUnchanged('Volume', volume)]; // its node's report is then applied again, and may no longer have it
+    // Its node's report is then applied again, and may no longer have the volume.
+    return [copy, updateIfUnchanged('Volume', volume), ...discardMiddleRuns(view, task, mount.Target, planning.now)];
   }
   return [];
+}
+
+/** Makes room for what the task leaves at `target`, if it is a run of a job that repeats by itself. */
+function discardMiddleRuns(view: View, task: Task, target: string, now: number): OperationInit[] {
+  const service = view.get('Service', task.ServiceID);
+  if (!service || !task.JobIteration || !(service.ScheduleStatus || task.Status?.State === 'failed')) return [];
+  const earlier = [...view.list('VolumeCopy')].filter(
+    ({ Retired, IsDiscarded, NodeID, Volumes }) =>
+      Retired?.ServiceName === task.ServiceName &&
+      !IsDiscarded &&
+      NodeID === task.NodeID &&
+      Volumes[0]!.Anonymous?.Target === target &&
+      Retired.TaskIndex > service.SpecVersion,
+  );
+  const kept = keptOfSeries([...earlier, undefined], (copy) => (copy ? Date.parse(copy.StateAt) : now));
+  return earlier.flatMap((copy) =>
+    kept.includes(copy) ? [] : updateIfUnchanged('VolumeCopy', { ...copy, IsDiscarded: true }),
+  );
 }
 
 /** The standby copies and old copies of removed data would otherwise stay for ever, as the last ones. */

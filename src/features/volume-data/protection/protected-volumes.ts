@@ -1,7 +1,7 @@
 import { changesUnderWay, replacesData } from '../../../manager/volumes/changes.js';
 import { nodeOfData, rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
 import { currentData, volumeOfData } from '../../../manager/volumes/replica-data.js';
-import { hasDataOfGlobalTask } from '../../../manager/volumes/reported-volumes.js';
+import { hasUnlocatedData } from '../../../manager/volumes/reported-volumes.js';
 import { isRehearsal } from '../../../model/recovery.js';
 import type { ProtectedVolumes } from '../../../model/types.js';
 import { copyVolumeName, copyVolumeNames, volumeNamesOf } from '../../../model/volume/copies.js';
@@ -47,7 +47,7 @@ export function protectedVolumes(view: View): ReadonlyMap<string, ProtectedVolum
     const [{ NodeID, Owner, Description }, name] = [volume, nameOfVolume(volume)];
     const isAnonymous = Description?.Anonymous || Description?.Alias?.Volume;
     if (((Owner?.ServiceName || Owner?.Stack) && !isAnonymous) || mounts.isMountedByName(name)) protect(NodeID, [name]);
-    if (hasDataOfGlobalTask(view, volume)) protect(NodeID, [name]); // its node may be away when the task ends
+    if (hasUnlocatedData(view, volume)) protect(NodeID, [name]); // its node may be away when the task ends
   }
   for (const { id, volume, source, nodeID } of current) {
     // A kept anonymous volume would otherwise be removed with its first container.

@@ -107,6 +107,25 @@ describe('the check of data before a change', () => {
       }
     });
 
+  it('stops a service that comes back with another volume after its removal', async () => {
+    await api.call('DELETE', '/services/shop_db');
+    const { status, text } = await api.deploy(renamed);
+    assert.deepEqual([status, /start without the data in .* they get shop_new/.test(text)], [400, true], text);
+  });
+
+  for (const [what, Driver, Options, status] of [
+    ["a plugin's volume", 'cloud', {}, 400],
+    ['a volume of the same NFS export', 'local', { type: 'nfs', o: 'addr=10.0.0.9', device: ':/a' }, 200],
+  ] as const)
+    it(`${status === 200 ? 'accepts' : 'stops'} another name for ${what}`, async () => {
+      const VolumeOptions = { DriverConfig: { Name: Driver, Options } };
+      await api.deploy(mounting('shop_files', 'shop', { Source: 'shop_a', VolumeOptions }));
+      api.addVolume('node2', 'shop_a', { Driver, Options });
+      api.addTask('shop_files', 'node2');
+      const answer = await api.deploy(mounting('shop_files', 'shop', { Source: 'shop_b', VolumeOptions }));
+      assert.equal(answer.status, status, answer.text);
+    });
+
   it('stops a new image over files that the application has changed, and keeps them as an old copy', async () => {
     report('mixed');
     await run('service restart shop_db');
@@ -197,6 +216,24 @@ describe('the check of data before a change', () => {
     assert.deepEqual([taken().length, expires()], [1, false]);
     await run('service update --env-add A=b shop_all');
     assert.deepEqual([taken(), expires()], [[], true]);
+  });
+
+  it("has the data in the anonymous volumes of a job's runs in the trash, but not the middle of a crash loop", async () => {
+    await api.addService('shop_job', 'shop', 'shop_job', [], { Mode: { ReplicatedJob: {} } });
+    const first = view.get('Task', 'task1shop_job')!;
+    const runJob = (digit: number, State: 'complete' | 'failed') => {
+      const Task = { ...first, ID: `run${digit}`, JobIteration: { Index: 1 } };
+      api.commit({ Action: 'create', Task });
+      report('data', String(digit).repeat(64), Task.ID);
+      api.commit({ Action: 'observe', Task: { ID: Task.ID, Status: { ...first.Status, State } } });
+      lead();
+    };
+    const kept = () => copies().flatMap(({ IsDiscarded, Volumes }) => (IsDiscarded ? [] : Volumes[0]!.Name[0]));
+    for (const digit of [1, 2, 3, 4]) runJob(digit, 'complete');
+    assert.deepEqual(kept(), ['1', '2', '3', '4']);
+    for (const digit of [5, 6, 7]) runJob(digit, 'failed');
+    assert.deepEqual(kept(), ['1', '6', '7']);
+    assert.ok(copies().every(({ Retired }) => !Retired!.IsUnexpected));
   });
 
   it("empties the trash of a volume that a global service's next task awaits only by the printed command", async () => {

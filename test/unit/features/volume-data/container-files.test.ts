@@ -152,6 +152,37 @@ describe('the own files of a container', () => {
     assert.deepEqual(trash(), [{ '/data/db': 'rows' }]);
   });
 
+  it('keep their node from leaving the cluster while they do not fit on its disk', async () => {
+    const container = await run(1, { '/data/db': 'rows' });
+    const leave = () => Promise.all([node.agent!.saveAllFiles(), clock.advance(1_000)]);
+    files.isFull = true;
+    await assert.rejects(leave(), new RegExp(`the disk is full.*"docker rm -f ${container.name}"`));
+    engine.removeExternally(container.id);
+    await leave();
+  });
+
+  it('outlast a prune during a long restart delay', async () => {
+    const container = await run(1, { '/data/db': 'rows' });
+    engine.exit(container.id, 1);
+    await clock.advance(1_000);
+    const StartAfter = new Date(clock.now() + 60_000).toISOString();
+    const next = { Slot: 1, ReusedContainerID: container.id, DesiredState: 'ready', StartAfter } as const;
+    node.assign(assignedTask(2, node.id, {}, next));
+    await end(1);
+    prune();
+    assert.deepEqual(trash(), [{ '/data/db': 'rows' }]);
+  });
+
+  it('are kept of every run of a nightly job', async () => {
+    for (let number = 1; number <= 5; number++) {
+      engine.exit((await run(number, { '/data/db': String(number) })).id, 0);
+      await clock.advance(1_000);
+      await end(number);
+      await clock.advance(24 * 3_600_000);
+    }
+    assert.deepEqual(trash().flatMap(Object.values), ['1', '2', '3', '4', '5']);
+  });
+
   it('are not copied for a task that starts it again, unless that is cancelled', async () => {
     const container = await run(1, { '/data/db': 'rows' });
     engine.exit(container.id, 1);
@@ -196,7 +227,7 @@ describe('the own files of a container', () => {
     await run(1, { '/data/db': 'rows' });
     files.isFull = true;
     await end(1);
-    assert.match(failure()!, /its files cannot go to the trash: the disk is full.*"docker rm web\.1\.task/);
+    assert.match(failure()!, /its files cannot go to the trash: the disk is full.*"docker rm -f web\.1\.task/);
     await run(2, {});
     assert.deepEqual([node.state(taskID(1)), node.state(taskID(2))], ['shutdown', 'running']);
     await unassign(1, 2);
@@ -226,7 +257,7 @@ describe('the own files of a container', () => {
     const container = await run(1, { '/data/db': 'rows' });
     files.isFull = true;
     await end(1);
-    assert.ok(failure()!.includes(`"docker rm ${container.name}"`));
+    assert.ok(failure()!.includes(`"docker rm -f ${container.name}"`));
     engine.removeExternally(container.id);
     await clock.advance(60_000);
     assert.equal(failure(), undefined);
