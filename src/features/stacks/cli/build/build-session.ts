@@ -1,3 +1,4 @@
+import { Duplex } from 'node:stream';
 import type { ServerDuplexStream, UntypedServiceImplementation } from '@grpc/grpc-js';
 import type { Client } from '../../../../cli/base/client/client.js';
 import { decode, encode, type MessageName } from '../../../../model/encoding/codec.js';
@@ -83,7 +84,9 @@ export async function openBuildSession(
   };
   const server = new grpc.Server();
   server.addService(definition, handlers);
-  server.createConnectionInjector(grpc.ServerCredentials.createInsecure()).injectConnection(socket);
+  // Node.js refuses HTTP/2 on a TLS socket that has not negotiated it, so the server gets only the socket's bytes.
+  const bytes = Duplex.from({ readable: socket, writable: socket });
+  server.createConnectionInjector(grpc.ServerCredentials.createInsecure()).injectConnection(bytes);
   return {
     id,
     close() {
