@@ -9,7 +9,7 @@ import { lossesOfNode } from './node-losses.js';
 import { openedPorts, openedRoutes } from './opened-routes.js';
 import { protectionLosses, protectionOfRemoved } from './protection-losses.js';
 import { anonymousOfRenamed, reopenedRoutes } from './removed-predecessors.js';
-import { renamedWriters, writersOfOtherStacks } from './second-writers.js';
+import { addedReplicas, renamedWriters, writersOfOtherStacks } from './second-writers.js';
 
 interface Circumstances {
   /** Of a drain that has been asked to move them, or not to. */
@@ -69,5 +69,6 @@ function lossesOfService(change: DataChange, old: Service, isFromDocker: boolean
     ...openedPorts(old, next),
     ...mountLosses(change, old, next),
     ...anonymousOfUpdate(change, old, next),
+    ...addedReplicas(change, old, next),
   ];
 }

@@ -1,4 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
+import { isRouted } from '../../manager/reconcile/routed-ports.js';
+import { keepsReplicasApart } from '../../manager/volumes/host-directories.js';
+import { isTemplatedMount } from '../../manager/volumes/task-volumes.js';
+import { volumePlacementLabel } from '../../model/service/local-volumes.js';
 import { isJob } from '../../model/service/service-mode.js';
 import { stackOf } from '../../model/service/stack-label.js';
 import type { Mount, Service, ServiceSpec } from '../../model/types.js';
@@ -36,6 +40,23 @@ export function renamedWriters(
       remedy: mayBeSibling ? undefined : `deploy with --prune, which removes ${Name} before ${spec.Name} starts`,
     };
   });
+}
+
+/** A project's replicas share their data. Web servers are made for that, but two database servers on one directory destroy it. */
+export function addedReplicas({ before, after }: DataChange, old: Service, next: Service): DataLoss[] {
+  const [spec, had] = [next.Spec!, old.Spec!.Mode?.Replicated?.Replicas];
+  if (!next.Release || had !== 1 || (spec.Mode?.Replicated?.Replicas ?? 0) < 2 || isRouted(after, next)) return [];
+  if (volumePlacementLabel.name in spec.Labels || allowsOverlap(spec.Labels) || keepsReplicasApart(spec)) return [];
+  const isShared = (mount: Mount) => !mount.ReadOnly && !isTemplatedMount(mount);
+  const mount = mountsIn(spec).find((one) => isShared(one) && nodesWithData(before, old, one).length > 0);
+  if (mount === undefined) return [];
+  return [
+    {
+      services: [spec.Name],
+      message: `the replicas of ${spec.Name} would all write to ${sourceOfMount(mount)}, which corrupts the files of a database`,
+      remedy: `leave it at one replica. If the program can share its files, give it the label ${volumePlacementLabel}=shared`,
+    },
+  ];
 }
 
 /** A project that is deployed twice from one directory on a node, such as for staging, has `./data` only once. */

@@ -13,7 +13,9 @@ import { ShoalError } from '../../../model/errors.js';
 import { newID } from '../../../model/ids.js';
 import { ingressPortKeys } from '../../../model/service/published-ports.js';
 import type { OperationInit, Service, ServiceSpec, TrashedObject } from '../../../model/types.js';
+import { isImplicitName } from '../../../model/volume/aliases.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
+import { mountsIn } from '../../../model/volume/spec-mounts.js';
 import type { NamedKind } from '../../../store/kinds.js';
 import { referencedNetworkIDs } from '../../../store/networks.js';
 import { withPendingOperations } from '../../../store/pending-view.js';
@@ -82,6 +84,7 @@ function deletedVolumesOf(view: View, { Service, Version }: TrashedObject): stri
   const inTrash = [...view.list('VolumeCopy')].filter(({ IsDiscarded }) => !IsDiscarded).flatMap(volumeNamesOf);
   return [...view.list('VolumeLocation')].flatMap((one) => {
     if (one.ServiceName !== Service?.Spec?.Name || one.NodeID !== '' || one.Version!.Index < Version!.Index) return [];
+    if (!isImplicitName(one.Volume) && !mountsIn(Service.Spec).some(({ Source }) => Source === one.Volume)) return [];
     const name = volumeNamesByNode(view, one.Volume, replicaOf(one))('');
     return inTrash.includes(name)
       ? []

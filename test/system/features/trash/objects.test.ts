@@ -58,6 +58,15 @@ describe('the trash', () => {
     return (method: string, path = '') => cluster.api.call(method, `/shoal/trash${path}`, undefined, headers);
   };
 
+  it('says nothing of a volume that a restored service had given up before', async () => {
+    for (const volume of ['wrong', 'data']) {
+      const text = `{services: {db: {image: db, volumes: ["${volume}:/data"]}}, volumes: {${volume}: {}}}`;
+      await cluster.change(`${cluster.deployment(text)} -d --accept-data-loss`, 20);
+    }
+    await run('stack rm shop');
+    assert.equal(await cluster.change('trash restore shop'), 'Restored stack shop\n');
+  });
+
   it('has a removed stack as one entry, which runs again on its data, with its secrets, ports and history', async () => {
     await deploy('first');
     await deploy('second');

@@ -113,6 +113,15 @@ describe('a protection of a service', () => {
     assert.equal(labels()['shoal.http.routes.a.allow'], subnet);
   });
 
+  it('keeps a second replica off the data of a service without a route, until the owner says that it may share that', async () => {
+    const file = `{services: {db: {image: "${cluster.push('db')}", volumes: ["data:/data"]}}, volumes: {data: {}}}`;
+    await cluster.change(`${cluster.deployment(file)} -d`);
+    const { code, err } = await cluster.shoal('service scale -d shop_db=2');
+    assert.deepEqual([code, /replicas of shop_db would all write to shop_data/.test(err)], [1, true], err);
+    await cluster.change(`service update -d --label-add ${/shoal\.volume\S+/.exec(err)![0]} shop_db`);
+    await cluster.change('service scale -d shop_db=2');
+  });
+
   describe('that is removed and created again', () => {
     async function recreate(own: object, more = {}, status = 201): Promise<string> {
       await cluster.change('service rm shop_web');

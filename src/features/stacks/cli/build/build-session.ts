@@ -85,7 +85,7 @@ export async function openBuildSession(
   const server = new grpc.Server();
   server.addService(definition, handlers);
   // Node.js refuses HTTP/2 on a TLS socket that has not negotiated it, so the server gets only the socket's bytes.
-  const bytes = Duplex.from({ readable: socket, writable: socket });
+  const bytes = Duplex.from({ readable: socket, writable: socket } as never); // its types lack this form
   server.createConnectionInjector(grpc.ServerCredentials.createInsecure()).injectConnection(bytes);
   return {
     id,
