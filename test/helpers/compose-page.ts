@@ -59,7 +59,8 @@ const meanings: Readonly<Record<string, string>> = {
   profiles: asOnOneMachine,
   pull_refresh_after: 'How often `pull_policy: refresh` pulls',
   read_only: asOnOneMachine,
-  restart: 'Same as `deploy.restart_policy`. If neither is set, tasks always restart',
+  restart:
+    'As in Compose, unless `deploy.restart_policy` has a `condition`. With neither key, a container that exits with 0 is finished, and one that fails is restarted',
   scale: 'Same as `deploy.replicas`',
   secrets: seeSecrets,
   shm_size: 'Becomes a mount at `/dev/shm`',

@@ -1,7 +1,6 @@
 import { isExternal } from '../names.js';
 import { noteDifference, type Project } from '../project.js';
 import type { ComposeService } from '../schema-service.js';
-import { mustComplete } from './dependencies.js';
 import { hasMountOptions } from './mounts.js';
 
 /** Less than a page of memory: nobody means that many bytes. */
@@ -20,12 +19,6 @@ export function noteRemarks(project: Project, name: string, service: ComposeServ
     note(
       'container_name',
       'container_name is only a network alias, which docker exec and docker logs do not find; give shoal exec the name of the service',
-    );
-  if (mayExpectNoRestart(project, name, service))
-    noteDifference(
-      project,
-      ['services', name],
-      'a service without restart is restarted whenever it exits, unlike in Compose; write restart: "no" to run it once',
     );
   if (tmpfs.some(hasMountOptions)) note('tmpfs', 'the options of tmpfs apply, as in Compose; docker stack drops tmpfs');
   if (volumes.some(({ type, source = '' }) => type === 'image' && !source.includes('@')))
@@ -60,11 +53,4 @@ function canReach({ services, networks }: Project, service: ComposeService, link
   if ([...services].some(([key, { container_name: name }]) => target === key || target === name)) return true;
   const keys = service.networks?.size ? [...service.networks.keys()] : ['default'];
   return keys.map((key) => networks.get(key) ?? {}).some((network) => isExternal(network) || network.attachable);
-}
-
-/** Files with `deploy` were written for a cluster, and a file that only names images runs servers. */
-function mayExpectNoRestart(project: Project, name: string, service: ComposeService): boolean {
-  const all = [...project.services.values()];
-  if (service.restart || all.some(({ deploy }) => deploy) || mustComplete(project, name)) return false;
-  return Boolean(service.command ?? service.entrypoint ?? service.container_name) || all.some(({ restart }) => restart);
 }

@@ -158,19 +158,23 @@ function convertResources(service: ComposeService, refuse: Refuse): NonNullable<
   };
 }
 
+/** `restart` supplies the condition that `restart_policy` does not state. */
 function convertRestartPolicy(
   { restart_policy: policy }: Deploy,
   restart: string | undefined,
   refuse: Refuse,
 ): TaskSpec['RestartPolicy'] {
-  if (policy !== undefined) {
-    return {
-      Condition: policy.condition ?? '',
-      ...(policy.delay === undefined ? {} : { Delay: policy.delay }),
-      ...(policy.max_attempts === undefined ? {} : { MaxAttempts: policy.max_attempts }),
-      ...(policy.window === undefined ? {} : { Window: policy.window }),
-    };
-  }
+  if (policy === undefined) return convertRestart(restart, refuse);
+  return {
+    Condition: policy.condition ?? '',
+    ...(policy.condition ? {} : convertRestart(restart, refuse)),
+    ...(policy.delay === undefined ? {} : { Delay: policy.delay }),
+    ...(policy.max_attempts === undefined ? {} : { MaxAttempts: policy.max_attempts }),
+    ...(policy.window === undefined ? {} : { Window: policy.window }),
+  };
+}
+
+function convertRestart(restart: string | undefined, refuse: Refuse): TaskSpec['RestartPolicy'] {
   const [, word = '', attempts] = /^([a-z-]*)(?::(\d{1,9}))?$/.exec(restart ?? '') ?? [];
   if (restart === undefined || restart === '') return undefined;
   if (restart === 'no') return { Condition: 'none' };

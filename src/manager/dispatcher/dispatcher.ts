@@ -3,7 +3,15 @@ import { startDeadline } from '../../model/async/stall-tolerant-clock.js';
 import { ShoalError } from '../../model/errors.js';
 import { heartbeat_ms_default } from '../../model/node/heartbeats.js';
 import { isJustBackFromSilence } from '../../model/node/mass-silence.js';
-import type { Cluster, DispatcherHandlers, FromNode, ManagerPeersHandlers, Node, Task } from '../../model/types.js';
+import type {
+  Cluster,
+  DispatcherHandlers,
+  FromNode,
+  ManagerPeersHandlers,
+  Node,
+  Service,
+  Task,
+} from '../../model/types.js';
 import { grpcStatusOf, unaryHandler } from '../../security/grpc-calls.js';
 import type { Commit } from '../../store/view.js';
 import { ImageIndex } from '../images/image-index.js';
@@ -365,6 +373,8 @@ export class Dispatcher {
         this.assignments.recordTaskChange(before as Task | undefined, after as Task | undefined);
         const beginsToDrain = this.drains.taskChanged(id, before as Task | undefined, after as Task | undefined);
         ends ||= beginsToDrain || isBeingStopped(before as Task | undefined, after as Task | undefined);
+      } else if (kind === 'Service') {
+        this.assignments.recordServiceChange(before as Service | undefined, after as Service | undefined);
       } else if (kind === 'Cluster') {
         this.trust.publishRoots();
         this.assignments.recordClusterChange(before as Cluster | undefined, after as Cluster | undefined);

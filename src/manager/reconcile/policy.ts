@@ -1,6 +1,6 @@
 import { isOwnImageUpdate } from '../../model/service/image-following.js';
 import { defaultMonitor_ms, isReleaseUndecided } from '../../model/service/release.js';
-import { isNeverRestarted } from '../../model/service/release-jobs.js';
+import { restartConditionOf } from '../../model/service/release-jobs.js';
 import { isScheduledJob } from '../../model/service/schedule-labels.js';
 import { type RestartPolicy, taskRestartPolicy } from '../../model/task/restart-policy.js';
 import type { Service, UpdateConfig, UpdateStatus } from '../../model/types.js';
@@ -22,8 +22,7 @@ const scheduledRestarts_default = 3;
 
 /** A run of a scheduled job must come to an end, or later ones would be left out for ever: its attempts are limited, and never expire. */
 export function restartPolicyOf({ Spec, Release }: Pick<Service, 'Spec' | 'Release'>): RestartPolicy {
-  const policy = taskRestartPolicy(Spec?.TaskTemplate);
-  if (isNeverRestarted({ Spec, Release })) policy.condition = 'none';
+  const policy = taskRestartPolicy(Spec?.TaskTemplate, restartConditionOf({ Spec, Release }));
   if (!isScheduledJob(Spec?.Labels ?? {})) return policy;
   return { ...policy, maxAttempts: policy.maxAttempts || scheduledRestarts_default, window_ms: 0 };
 }

@@ -3,7 +3,7 @@ import { factsOf, hasReason } from '../../model/reasons/reasons.js';
 import { isNeverRestarted, isReleaseJob } from '../../model/service/release-jobs.js';
 import { isJob } from '../../model/service/service-mode.js';
 import type { Problem, ServiceHealth } from '../../model/status/report.js';
-import { measureRollout, type Rollout } from '../../model/status/rollout.js';
+import { mayComplete, measureRollout, type Rollout } from '../../model/status/rollout.js';
 import { asShownInProgress } from '../../model/task/readiness.js';
 import { lastLinesOf } from '../../model/task/task-output.js';
 import { isFinal } from '../../model/task/task-states.js';
@@ -139,7 +139,10 @@ function findFinalFailure(
   if (task !== undefined) {
     const { State = '', Err } = task.Status ?? {};
     const what = Err || (isFinal(State) ? `its state is ${State}` : 'its node is down');
-    const Message = `${what}; task ${task.Name || task.ID} is not restarted: ${whyNotRestarted(service)}`;
+    const Message =
+      State === 'complete' && mayComplete(service)
+        ? `task ${task.Name || task.ID} exited with code 0, and serves no clients: only "restart: always" restarts it then`
+        : `${what}; task ${task.Name || task.ID} is not restarted: ${whyNotRestarted(service)}`;
     return { Message, Task: { ID: task.ID, Slot: slots.keyOf(task) } };
   }
   const awaited = lacking.map(([{ Status }]) => factsOf(Status, 'dependency')).find((facts) => facts !== undefined);

@@ -2,7 +2,7 @@ import { nodeDisplayName } from '../../model/node/node-names.js';
 import { currentIterationOf, isOfIteration } from '../../model/service/job-iterations.js';
 import { isNeverRestarted, isSkippedJob } from '../../model/service/release-jobs.js';
 import { isGlobal, isJob, totalCompletions } from '../../model/service/service-mode.js';
-import { hasTaskFailed, mayComplete, monitorPeriod_ms } from '../../model/status/rollout.js';
+import { hasFinished, hasTaskFailed, mayComplete, monitorPeriod_ms } from '../../model/status/rollout.js';
 import { isRestarting } from '../../model/task/local-restarts.js';
 import { lacksNeededPort } from '../../model/task/readiness.js';
 import { isSpared, nodeReturn_ms } from '../../model/task/spared-tasks.js';
@@ -97,7 +97,7 @@ export class ServiceSlots implements JudgedService {
   /** Whether it has run to its end. */
   isComplete(slot: SlotHistory): boolean {
     const candidates = isJob(this.service.Spec?.Mode) ? slot : slot.slice(0, 1);
-    return mayComplete(this.service) && candidates.some(({ Status }) => Status?.State === 'complete');
+    return candidates.some((task) => hasFinished(this.service, task));
   }
 
   /**
@@ -116,7 +116,8 @@ export class ServiceSlots implements JudgedService {
   hasFailed(task: Task, slot: SlotHistory): boolean {
     const hasQuit = (one: Task) =>
       one.Status?.State === 'complete' && (runTime_ms(one) < startup_ms || lacksNeededPort(one));
-    if (!hasQuit(task) || mayComplete(this.service)) return hasTaskFailed(task);
+    if (task.Status?.State === 'complete' && mayComplete(this.service)) return !hasFinished(this.service, task);
+    if (!hasQuit(task)) return hasTaskFailed(task);
     return (
       (task.Spec?.RestartPolicy?.Delay ?? 0) / 1e6 < startup_ms && slot.some((one) => one !== task && hasQuit(one))
     );
@@ -146,7 +147,10 @@ export class ServiceSlots implements JudgedService {
     const { State = '', Err } = task.Status ?? {};
     if (task.DesiredState !== 'shutdown' || task.IsSuspended) return false;
     if (isSpared(task) && this.isWithin(task.UpdatedAt, nodeReturn_ms)) return false;
-    if (State === 'complete') return !mayComplete(this.service);
+    if (State === 'complete')
+      return mayComplete(this.service)
+        ? !hasFinished(this.service, task)
+        : Boolean(TaskTemplate?.RestartPolicy?.MaxAttempts);
     const isLost = !isNodeUp(this.view, task.NodeID);
     const isNever = isNeverRestarted(this.service);
     if (isGlobal(Mode)) {

@@ -2,7 +2,6 @@ import { abbreviatedList } from '../../model/node/node-names.js';
 import { hasReason } from '../../model/reasons/reasons.js';
 import { isJob } from '../../model/service/service-mode.js';
 import type { Shortage } from '../../model/status/report.js';
-import { hasTaskFailed } from '../../model/status/rollout.js';
 import { isRestarting } from '../../model/task/local-restarts.js';
 import { isSpared } from '../../model/task/spared-tasks.js';
 import { countOf } from '../../model/wording.js';
@@ -48,7 +47,7 @@ function explainSlot(slots: ServiceSlots, slot: SlotHistory): Omit<Shortage, 'Ta
   const node = slots.nodeName(present.NodeID);
   const failure = explainFailures(slots, slot);
   if (!isTaskWanted(present)) {
-    if (hasTaskFailed(present))
+    if (slots.hasFailed(present, slot))
       return failure && { ...failure, Remedy: 'The restart policy does not allow a restart.' };
     if (isSpared(present))
       return {

@@ -10,11 +10,16 @@ export const isUnscheduledJob = (spec: ServiceSpec): boolean => isJob(spec.Mode)
 
 export const isReleaseJob = ({ Spec, Release }: Released): boolean => Boolean(Release) && isUnscheduledJob(Spec!);
 
-/** As in Compose, a job is not retried unless it asks for that: a migration that has failed halfway may do harm the second time. */
-export function isNeverRestarted(service: Released): boolean {
-  const policy = service.Spec?.TaskTemplate?.RestartPolicy;
-  return policy ? policy.Condition === 'none' : isReleaseJob(service);
+/**
+ * A project's service that states no condition is finished when it exits with 0, as in Compose. Its jobs are not retried either: a migration that has
+ * failed halfway may do harm the second time.
+ */
+export function restartConditionOf(service: Released): string {
+  const unstated = isReleaseJob(service) ? 'none' : service.Release ? 'on-failure' : 'any';
+  return service.Spec?.TaskTemplate?.RestartPolicy?.Condition || unstated;
 }
+
+export const isNeverRestarted = (service: Released): boolean => restartConditionOf(service) === 'none';
 
 /** An old migration does not undo a newer one, and may refuse its schema. */
 export const skipsJobs = ({ Release }: Released): boolean =>

@@ -1,6 +1,7 @@
 import type { ApiType } from '../encoding/api-type.js';
 import { hasReason } from '../reasons/reasons.js';
 import { defaultMonitor_ms } from '../service/release.js';
+import { restartConditionOf } from '../service/release-jobs.js';
 import { isJob, serviceMode } from '../service/service-mode.js';
 import { byAge, newestTasks, nodesLeftOfRun, slotKeyOf } from '../task/slot-tasks.js';
 import { isFinal, isStopRequested, stateOrder } from '../task/task-states.js';
@@ -126,10 +127,16 @@ export function monitorPeriod_ms(service: Service): number {
   return (service.Spec?.UpdateConfig?.Monitor ?? 0) / 1e6 || defaultMonitor_ms(service as model.Service);
 }
 
-/** Whether a task of the service that completes has done its work, and gets no successor. */
-export function mayComplete({ Spec }: Service): boolean {
-  const condition = Spec?.TaskTemplate?.RestartPolicy?.Condition;
-  return isJob(Spec?.Mode) || condition === 'none' || condition === 'on-failure';
+/** Whether a task of the service that completes gets no successor. */
+export const mayComplete = (service: Service): boolean =>
+  isJob(service.Spec?.Mode) || restartConditionOf(service as model.Service) !== 'any';
+
+/** Whether the task has done its work. A project's server has not: a route leads to it, or it has exited before it listened where its predecessors did. */
+export function hasFinished(service: Service, task: Task): boolean {
+  const { Http, Readiness, Status } = task as model.Task;
+  const isServer = Boolean(Http || (Readiness?.IsRequired && !Status?.ReadyAt));
+  const isDown = isServer && Boolean((service as model.Service).Release) && !isJob(service.Spec?.Mode);
+  return isComplete(task) && mayComplete(service) && !isDown;
 }
 
 export const hasTaskFailed = ({ Status }: Task): boolean => Status?.State === 'failed' || Status?.State === 'rejected';
@@ -141,7 +148,7 @@ const bySlot = (a: Task, b: Task) => (a.Slot ?? 0) - (b.Slot ?? 0) || ((a.NodeID
 /** Whether a service that is not always restarted has run to its end: each of its tasks has completed, or still runs. */
 function hasRunToItsEnd(service: Service, newest: readonly Task[], isReachable: (task: Task) => boolean): boolean {
   if (isJob(service.Spec?.Mode) || !mayComplete(service)) return false;
-  const isFine = (task: Task) => isComplete(task) || (task.Status?.State === 'running' && isReachable(task));
+  const isFine = (task: Task) => hasFinished(service, task) || (task.Status?.State === 'running' && isReachable(task));
   return newest.length >= (service.Spec?.Mode?.Replicated?.Replicas ?? 1) && newest.every(isFine);
 }
 

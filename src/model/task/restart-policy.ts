@@ -15,8 +15,12 @@ export interface RestartPolicy {
 /** More restarts within a window share entries, and leave the window with the first of them: a limit is reached up to 3 % late, and never early. */
 const entries_max = 64;
 
-export function taskRestartPolicy(spec: TaskSpec | null | undefined): RestartPolicy {
-  const { Condition, Delay, MaxAttempts, Window } = spec?.RestartPolicy ?? {};
+/** `Condition` takes the place of the spec's: see `restartConditionOf`. */
+export function taskRestartPolicy(
+  spec: TaskSpec | null | undefined,
+  Condition = spec?.RestartPolicy?.Condition,
+): RestartPolicy {
+  const { Delay, MaxAttempts, Window } = spec?.RestartPolicy ?? {};
   return {
     condition: Condition === 'none' || Condition === 'on-failure' ? Condition : 'any',
     delay_ms: Delay === undefined ? restartDelay_ms_default : Delay / 1e6,

@@ -102,7 +102,7 @@ export class LocalRestarter {
       return 'its container was removed, and a new one would lack its anonymous volumes';
     if (!this.#hasNamespaces(task)) return 'the task whose namespaces it shares is not running';
     if (factsOf(task.Status, 'interrupted')?.cause === 'namespace') return undefined; // managers also let it follow, whatever its policy
-    const policy = taskRestartPolicy(task.Spec);
+    const policy = taskRestartPolicy(task.Spec, task.RestartCondition);
     const all = [...task.Restarts, ...(task.Status?.LocalRestarts?.Attempts ?? [])];
     const attempts = () => sumOfRestarts(restartsInWindow(policy, all, Date.parse(task.Status?.Timestamp ?? '')));
     return allowsRestart(policy, task, attempts) ? undefined : 'its restart policy does not allow it';

@@ -37,10 +37,10 @@ export class TaskEvidence {
   }
 
   /** Whether an end in this state needs `explain`. That includes a program that exits with 0 although it should keep running. */
-  isNeeded(state: TaskState, { DataCheckAt }: Task): boolean {
+  isNeeded(state: TaskState, { DataCheckAt, Http }: Task): boolean {
     if (DataCheckAt) return true;
     if (state !== 'complete') return state !== 'shutdown';
-    return !this.task.JobIteration && (this.task.Spec?.RestartPolicy?.Condition || 'any') === 'any';
+    return !this.task.JobIteration && (Boolean(Http) || (this.task.Spec?.RestartPolicy?.Condition || 'any') === 'any');
   }
 
   /** The final status with its cause and the task's last output. `before`: the task with its last reported status. */

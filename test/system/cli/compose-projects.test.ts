@@ -119,7 +119,7 @@ lines"
   unused: {nonsense: true}`,
       '/s/common/app.env': 'D=file\n',
     });
-    assert.match(`${code} ${err}`, /^0 \S+:6: a service without restart is restarted.*\n$/);
+    assert.equal(`${code} ${err}`, '0 ');
     const { Image, Env, Mounts, Labels } = containerOf(services.web);
     assert.deepEqual([Image, Env, Labels.a], ['app:latest', ['A=', 'B=own', 'C=base', 'D=file'], 'b']);
     assert.equal(Mounts[0].Source, '/s/common/data');
@@ -215,7 +215,7 @@ services:
   db: {image: db, container_name: shop-db, volume_driver: nfs, volumes: ["files:/files"], gpus: all}
 volumes: {files: }`,
     });
-    assert.match(`${code} ${err}`, /^0 \S+:4: container_name is only.*\n\S+:4: a service without restart.*\n$/);
+    assert.match(`${code} ${err}`, /^0 \S+:4: container_name is only.*\n$/);
     const { Resources, RestartPolicy } = services.web.TaskTemplate;
     assert.deepEqual(Resources, { Limits: { NanoCPUs: 5e8, MemoryBytes: 67_108_864, Pids: 9 } });
     assert.deepEqual([RestartPolicy, services.web.Mode.Replicated.Replicas], [{ Condition: 'none' }, 2]);

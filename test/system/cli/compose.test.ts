@@ -5,7 +5,6 @@ import { type FakeDaemon, startFakeDaemon } from '../../helpers/fake-daemon.js';
 import { deployed, stackRoutes } from '../../unit/cli/golden/stacks.js';
 
 const containerNameNotes = `/s/c.yml:1: container_name is only a network alias, which docker exec and docker logs do not find; give shoal exec the name of the service
-/s/c.yml:1: a service without restart is restarted whenever it exits, unlike in Compose; write restart: "no" to run it once
 `;
 
 // What the goldens do not show: where we say more than Docker's client, do more, or refuse.

@@ -1,6 +1,7 @@
 import { imagePinChanges, specChanges } from '../../../manager/dry-run/spec-changes.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { compareAsJSON, normaliseServiceSpec } from '../../../model/service/comparable-spec.js';
+import { restartConditionOf } from '../../../model/service/release-jobs.js';
 import { networkAttachmentsOf } from '../../../model/service/service-networks.js';
 import type { Config, NetworkAttachmentConfig, PreviewChange, Secret, Service } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
@@ -28,6 +29,7 @@ export function serviceChanges(view: View, before: Service, after: Service): Pre
   const [was, is] = [before, after].map((service) => {
     const spec = shownSpec(view, service);
     // For a release, Docker's default is another setting than none.
+    spec.TaskTemplate!.RestartPolicy!.Condition = restartConditionOf({ Spec: service.Spec, Release: before.Release });
     const { Order = '', FailureAction = '' } = service.Spec!.UpdateConfig ?? {};
     return before.Release && after.Release
       ? { ...spec, UpdateConfig: { ...spec.UpdateConfig!, Order, FailureAction } }

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { restartsLocally } from '../../../model/task/local-restarts.js';
-import type { Cluster, Task } from '../../../model/types.js';
+import type { Cluster, Service, Task } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import type { DrainGate } from '../draining/drain-gate.js';
 import type { Session } from '../sessions/session.js';
@@ -29,10 +29,17 @@ export class AssignmentPublisher {
   recordTaskChange(before: Task | undefined, after: Task | undefined): void {
     // a status report means nothing to the node, but the task may no longer have to wait for its drain
     if (!affectsNode(before, after) && !this.gate.isWaiting(after?.ID ?? '')) return;
-    for (const task of [before, after]) {
-      if (task === undefined || !this.nodeSessions.has(task.NodeID)) continue;
-      this.changed.getOrInsertComputed(task.NodeID, () => new Set()).add(task.ID);
-    }
+    for (const task of [before, after]) if (task !== undefined) this.enqueue(task);
+  }
+
+  /** Tasks of a project are sent with fields that follow from their service. */
+  recordServiceChange(before: Service | undefined, after: Service | undefined): void {
+    if (after && (before?.Release || after.Release))
+      for (const task of this.store.tasksOfService(after.ID)) this.enqueue(task);
+  }
+
+  private enqueue({ ID, NodeID }: Task): void {
+    if (this.nodeSessions.has(NodeID)) this.changed.getOrInsertComputed(NodeID, () => new Set()).add(ID);
   }
 
   /** New keys of encrypted networks and the setting for local restarts may concern every node. */

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { clusterSetting } from '../../../model/labels/cluster-setting.js';
 import { isEncrypted } from '../../../model/network/encrypted-networks.js';
 import { diskLabels } from '../../../model/node/disk-labels.js';
@@ -6,11 +7,12 @@ import { holdTime_ms } from '../../../model/service/connection-hold.js';
 import { registryOf } from '../../../model/service/image-name.js';
 import { monitor_ms_default } from '../../../model/service/policy-defaults.js';
 import { isReleaseTask, isReleaseUndecided } from '../../../model/service/release.js';
+import { restartConditionOf } from '../../../model/service/release-jobs.js';
 import { monitorPeriod_ms } from '../../../model/status/rollout.js';
 import { restartsLocally } from '../../../model/task/local-restarts.js';
 import { isSpared } from '../../../model/task/spared-tasks.js';
 import { isStopRequested } from '../../../model/task/task-states.js';
-import type { AssignmentsInit, NetworkAttachment, Task, TaskSpec, TaskState } from '../../../model/types.js';
+import type { AssignmentsInit, NetworkAttachment, Service, Task, TaskSpec, TaskState } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { mayUseRegistryOfTeam } from '../../access/team-registries.js';
 
@@ -28,10 +30,12 @@ export function isBeingStopped(before: Task | undefined, after: Task | undefined
 interface SentTask {
   desiredState: TaskState;
   index: number;
+  ofProject: ProjectFields | undefined;
   spec: TaskSpec | null;
   attachments: readonly NetworkAttachment[];
 }
 
+type ProjectFields = Pick<Task, 'ChecksData' | 'RestartCondition'>;
 type Dependencies = Pick<AssignmentsInit, 'Secrets' | 'Configs' | 'RemovedSecretIDs' | 'RemovedConfigIDs'>;
 
 /**
@@ -84,10 +88,12 @@ export class AssignmentLedger {
       const shown = this.asShown(task);
       const { DesiredState: desiredState, Spec: spec, NetworksAttachments: attachments } = shown;
       const index = shown.Version?.Index ?? 0;
-      if (sent?.desiredState === desiredState && sent.index === index) continue;
-      this.tasks.set(id, { desiredState, index, spec, attachments });
+      const ofProject = projectFieldsOf(view, task);
+      if (sent?.desiredState === desiredState && sent.index === index && isDeepStrictEqual(sent.ofProject, ofProject))
+        continue;
+      this.tasks.set(id, { desiredState, index, ofProject, spec, attachments });
       dependsOnFiles ||= usesFiles(spec);
-      Tasks.push(withNodeFields(view, shown));
+      Tasks.push(withNodeFields(view, ofProject ? { ...shown, ...ofProject } : shown));
     }
     // These two read all tasks of the node, and tasks that wait for their drain are asked about with every report of progress.
     const hasChanged = Tasks.length + RemovedTaskIDs.length > 0;
@@ -161,9 +167,8 @@ export class AssignmentLedger {
 
 /** Adds the fields that are sent, but never stored. */
 function withNodeFields(view: View, stored: Task): Task {
-  const asked = needsDataCheck(view, stored) ? { ...stored, ChecksData: true } : stored;
   // Only nodes of the previous release read `ReportsUse`.
-  const task = stored.NetworksAttachments.length > 0 ? { ...asked, ReportsUse: true } : asked;
+  const task = stored.NetworksAttachments.length > 0 ? { ...stored, ReportsUse: true } : stored;
   const RegistryAuth = registryAuthOf(view, task);
   const withAuth = RegistryAuth === '' ? task : { ...task, RegistryAuth };
   const sent = mayUseRegistryOfTeam(view, task) ? { ...withAuth, VerifiesPulls: true } : withAuth;
@@ -171,10 +176,19 @@ function withNodeFields(view: View, stored: Task): Task {
   return mayBeAwaited ? { ...sent, ChecksHealthEarly: true } : sent;
 }
 
-/** The check delays the report of a failure, which a shorter monitoring period would then miss. */
-function needsDataCheck(view: View, task: Task): boolean {
+/** What follows for the task from its service being a project's. It changes without the task. */
+function projectFieldsOf(view: View, task: Task): ProjectFields | undefined {
   const service = view.get('Service', task.ServiceID);
-  if (!service?.Release?.Data || !isReleaseUndecided(service)) return false;
+  if (!service?.Release) return undefined;
+  return {
+    ...(needsDataCheck(service, task) && { ChecksData: true }),
+    ...(!service.Spec?.TaskTemplate?.RestartPolicy && { RestartCondition: restartConditionOf(service) }),
+  };
+}
+
+/** The check delays the report of a failure, which a shorter monitoring period would then miss. */
+function needsDataCheck(service: Service, task: Task): boolean {
+  if (!service.Release?.Data || !isReleaseUndecided(service)) return false;
   return isReleaseTask(service, task) && monitorPeriod_ms(service) >= monitor_ms_default;
 }
 

@@ -1,3 +1,4 @@
+import { hasFinished } from '../../../model/status/rollout.js';
 import { isTaskReady } from '../../../model/task/readiness.js';
 import { hasExited } from '../../../model/task/restart-policy.js';
 import type { Task } from '../../../model/types.js';
@@ -47,11 +48,17 @@ function restartEndedTask(reconciler: ServiceReconciler, slot: Slot, task: Task)
   }
   reconciler.stopTask(slot, task); // moves it into slot.ended, which restartTime counts
   if (slot.live.some((other) => isBeingMoved(other) && !isTaskEnded(other))) return; // see moveTask
+  const { service, specMatch } = reconciler;
+  if (service.Release && hasFinished(service, task) && specMatch.hasPresentSpec(task)) {
+    // With start-first, it may have finished before it took over.
+    for (const old of slot.live.filter((one) => !specMatch.isUpToDate(one))) reconciler.stopTask(slot, old);
+    return;
+  }
   if (restartPreviousRelease(reconciler, slot, task)) return;
   if (hasSuccessor(reconciler, slot, task) || !shouldRestart(reconciler, task)) return;
-  if (reconciler.specMatch.isUpToDate(task) && hasExited(task)) {
+  if (specMatch.isUpToDate(task) && hasExited(task)) {
     reconciler.createTask(slot, { replaces: task, startAfter: restartTime(reconciler, slot, task) });
-  } else if (reconciler.specMatch.isUpToDate(task) || !hasRunningTask(reconciler, slot)) {
+  } else if (specMatch.isUpToDate(task) || !hasRunningTask(reconciler, slot)) {
     // The task was interrupted, or its successor has another spec: no delay, and no attempt is used up.
     reconciler.createTask(slot, { replaces: task });
   }

@@ -2,6 +2,7 @@ import { type Explanation, explained, hasReason, reason, taskFailure } from '../
 import { openCanariesOf } from '../../../model/service/canary-status.js';
 import { isCronjob, isEndingCronjob } from '../../../model/service/cronjob.js';
 import { lacksHttpPort } from '../../../model/service/http-backends.js';
+import { hasFinished } from '../../../model/status/rollout.js';
 import { firstLocalExit } from '../../../model/task/local-restarts.js';
 import { awaitsPorts, isTaskReady } from '../../../model/task/readiness.js';
 import { hasExited } from '../../../model/task/restart-policy.js';
@@ -127,7 +128,7 @@ function crashOnTrialOf(reconciler: ServiceReconciler, slot: Slot): Task | undef
 }
 
 const isCompletedRun = ({ service }: ServiceReconciler, task: Task): boolean =>
-  task.Status?.State === 'complete' && isEndingCronjob(service.Spec);
+  hasFinished(service, task) && (Boolean(service.Release) || isEndingCronjob(service.Spec));
 
 /** Whether the task ended by itself before it listened, or within the monitoring period after that. */
 function failedEarly(task: Task, policy: UpdatePolicy): boolean {

@@ -103,6 +103,7 @@ describe('what is up, and what needs attention', () => {
   const never = 'restart_policy: {condition: none}';
   const cronjob = `replicas: 0, ${never}, labels: [swarm.cronjob.enable=true, "swarm.cronjob.schedule=0 * * * * *"]`;
   const idle = 'replicas: 0, labels: [shoal.scale.min=0, shoal.scale.max=1]';
+  const routed = 'deploy: {labels: [shoal.http.host=a.test, shoal.http.port=80]}';
   const scheduled = 'labels: ["shoal.schedule=* * * * *"]';
   for (const [what, service, outcome, expected] of [
     ['runs', `image: web, deploy: {replicas: 3, ${quickly}}`, /^0 $/, ['running']],
@@ -110,6 +111,19 @@ describe('what is up, and what needs attention', () => {
     ['is scaled to 0', `image: web, deploy: {replicas: 0, ${quickly}}`, /^0 $/, ['stopped']],
     ['is idle', `image: web, ports: ["80:80"], deploy: {${idle}, ${quickly}}`, /^0 $/, ['idle']],
     ['has run to its end', `image: once, deploy: {${never}, ${quickly}}`, /^0 $/, ['complete']],
+    ['states no restart, and exits with 0', 'image: once', /^0 $/, ['complete']],
+    [
+      'has "restart" beside a restart policy',
+      'image: once, restart: "no", deploy: {restart_policy: {delay: 1s}}',
+      /^0 $/,
+      ['complete'],
+    ],
+    [
+      'has a route, and exits with 0',
+      `image: once, ${routed}`,
+      /^1 s_web: .* exited with code 0.*"restart: always"/,
+      ['failed', 'no-http-proxy', 'service-failed'],
+    ],
     ['is a job that has completed', 'image: once, deploy: {mode: replicated-job}', /^0 $/, ['complete']],
     ['is between good runs', `image: once, deploy: {${scheduled}}`, /^0 $/, ['scheduled']],
     ['is between good runs of swarm-cronjob', `image: once, deploy: {${cronjob}, ${quickly}}`, /^0 $/, ['scheduled']],
@@ -148,6 +162,31 @@ describe('what is up, and what needs attention', () => {
       assert.deepEqual(await agreedStatus(dashboard), expected);
     });
   }
+
+  for (const order of ['stop-first', 'start-first']) {
+    it(`is complete after a ${order} update of a project whose new version exits with 0`, async () => {
+      await start();
+      const dashboard = openDashboard();
+      const settings = `deploy: {replicas: 2, update_config: {order: ${order}}}`;
+      await deploy(`image: web, ${settings}`);
+      const { code, err } = await deploy(`image: once, ${settings}`);
+      assert.equal(code, 0, err);
+      world.pass(150_000);
+      assert.deepEqual(await agreedStatus(dashboard), ['complete']);
+      const states = Array.from(world.store.list('Task'), ({ Status }) => Status?.State);
+      assert.deepEqual(states.sort(), ['complete', 'complete', 'shutdown', 'shutdown']);
+    });
+  }
+
+  it('is running again once a routed service that has exited with 0 gets "restart: always"', async () => {
+    await start();
+    const dashboard = openDashboard();
+    await deploy(`image: once, ${routed}`);
+    world.taskOutcome = () => 'running';
+    const { code, err } = await deploy(`image: once, restart: always, ${routed}`);
+    assert.equal(code, 0, err);
+    assert.deepEqual(await agreedStatus(dashboard), ['running', 'no-http-proxy']);
+  });
 
   it('is printed once by a deployment, however often the tasks fail', async () => {
     await start();

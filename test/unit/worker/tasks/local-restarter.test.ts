@@ -68,6 +68,15 @@ describe('a node without a manager', () => {
     });
   }
 
+  it("restarts a project's task without a condition after a failure or a stop of the engine, and not after an exit with 0", async () => {
+    await run({}, { RestartCondition: 'on-failure' });
+    engine.shutDown();
+    await clock.advance(10_000);
+    engine.restart();
+    await clock.advance(10_000);
+    assert.deepEqual([container().phase, await crash(), await crash(0)], ['running', true, false]);
+  });
+
   it('counts the managers’ restarts against the limit of attempts, and not those after a stop of the engine', async () => {
     await run({ MaxAttempts: 2 }, { Restarts: [{ At: new Date(clock.now()).toISOString(), Count: 1 }] });
     engine.shutDown();

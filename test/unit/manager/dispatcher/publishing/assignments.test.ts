@@ -45,6 +45,23 @@ describe('the assignments of a node', () => {
     fc.record({ full: fc.constant(true) }),
   );
 
+  it("follow the restart condition of a project's service, which changes without its tasks", () => {
+    const local = new LocalProposer();
+    const Service = { ID: 'web', Spec: { Name: 'web' }, Release: { State: 'settled' as const } };
+    local.commit({
+      Operations: [
+        { Action: 'create', Service },
+        { Action: 'create', Task: { ID: 'a', ServiceID: 'web', NodeID: 'here' } },
+      ],
+    });
+    const ledger = new AssignmentLedger('here', () => false);
+    const sent = () => ledger.changes(local.store, ['a']).Tasks?.map((task) => task.RestartCondition);
+    assert.deepEqual([sent(), sent()], [['on-failure'], []]);
+    const Spec = { Name: 'web', TaskTemplate: { RestartPolicy: { Condition: 'any' } } };
+    local.commit({ Operations: [{ Action: 'update', Service: { ...local.store.get('Service', 'web'), Spec } }] });
+    assert.deepEqual(sent(), [undefined]);
+  });
+
   it('include the registry credentials of their own services only', () => {
     const local = new LocalProposer();
     local.commit({
