@@ -76,6 +76,11 @@ const rows = {
     fix: 'Use a kernel with CONFIG_NF_CONNTRACK_TIMEOUT and nft 1.0.6 or newer, and restart the daemon.',
     affects: isBalanced,
   },
+  'ended-connections-kept': {
+    effect: 'can lose a new connection when a task stops',
+    fix: 'Use the latest release of Node.js 26, and restart the daemon.',
+    affects: isBalanced,
+  },
   'no-ipsec': {
     effect: 'gets no tasks on encrypted networks',
     fix: 'Run the daemon as root on a kernel with IPsec ESP and AES-GCM, and restart it.',

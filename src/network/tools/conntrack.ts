@@ -1,6 +1,7 @@
 import { looksLikeIPv6 } from '../../model/network/ip.js';
 import { acceptMark, markMask, nodeNumberMask } from '../kernel/identifiers.js';
 import type { KernelTools } from './kernel-tools.js';
+import type { ReplyTuple } from './netlink.js';
 import { formatMark } from './nft-ruleset.js';
 
 /** A connection that Shoal's rules have redirected, as connection tracking lists it. */
@@ -32,13 +33,19 @@ const balancedHereMark = `${formatMark(acceptMark)}/${formatMark(markMask + node
 
 /**
  * The connections to `addresses` that have not ended. The kernel keeps entries for minutes after a connection's end: on a busy node most lines,
- * hundreds of thousands, are about those. Throws what the tools throw.
+ * hundreds of thousands, are about those. `onEnded` gets each of them that this node has balanced. Throws what the tools throw.
  */
 export async function listConnections(
   tools: KernelTools,
   addresses: ReadonlySet<string>,
+  onEnded?: (tuple: ReplyTuple) => void,
 ): Promise<TrackedConnection[]> {
-  const isWanted = (line: string) => !endedPattern.test(line) && addresses.has(serverAddressOf(line));
+  const isWanted = (line: string) => {
+    if (!addresses.has(serverAddressOf(line))) return false;
+    if (!endedPattern.test(line)) return true;
+    if ((Number(lastField(line, 'mark')) & nodeNumberMask) === 0) onEnded?.(replyTupleOf(line));
+    return false;
+  };
   const all = [...addresses];
   return listByMark(tools, ourMark, isWanted, { ipv4: !all.every(looksLikeIPv6), ipv6: all.some(looksLikeIPv6) });
 }
@@ -75,6 +82,11 @@ async function listByMark(
 export const endedPattern = /^tcp +\d+ \d+ (?:TIME_WAIT|LAST_ACK|CLOSE) /;
 
 const serverAddressOf = (line: string) => lastField(line, 'src');
+
+const replyTupleOf = (line: string): ReplyTuple => ({
+  server: { address: serverAddressOf(line), port: Number(lastField(line, 'sport')) },
+  client: { address: lastField(line, 'dst'), port: Number(lastField(line, 'dport')) },
+});
 
 /** Of the reply's direction: the first field of that name is the client's. */
 function lastField(line: string, name: string): string {

@@ -5,6 +5,7 @@ import { Limiter } from '../../model/async/limiter.js';
 import { codeOf, messageOf, ShoalError } from '../../model/errors.js';
 import { tryReadFile } from '../../model/optional-file.js';
 import { type BackgroundCommand, type BackgroundCommandEvents, startInBackground } from './background-command.js';
+import { deleteByReplyTuple, type ReplyTuple } from './netlink.js';
 import { PersistentShell } from './persistent-shell.js';
 
 /** The commands that are used, and their Debian packages. */
@@ -41,6 +42,8 @@ export interface KernelTools {
     args: readonly string[],
     events: BackgroundCommandEvents,
   ): BackgroundCommand | undefined;
+  /** Deletes an entry of connection tracking, if it exists. Throws `unavailable`. Left out: there are none. */
+  deleteByReplyTuple?(tuple: ReplyTuple): void;
   /** Sets `net/…` below /proc/sys. Ignores IPv6 settings if the kernel has no IPv6. Throws `unavailable`. */
   setSysctl(path: string, value: string): Promise<void>;
   /** The value of a setting; undefined if the kernel does not have it. */
@@ -196,6 +199,8 @@ export function createTools(env: NodeJS.ProcessEnv): KernelTools {
       const path = pathOf(command);
       return path === undefined ? undefined : startInBackground([path, ...args], env, events);
     },
+
+    deleteByReplyTuple,
 
     setSysctl: (path, value) => writeSysctl('/proc/sys', path, value),
 

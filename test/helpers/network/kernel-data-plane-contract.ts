@@ -74,6 +74,29 @@ describe('a keep-alive client of a server whose headers are too long for the rul
   });
 });
 
+describe('deleting an entry of connection tracking by its reply tuple', () => {
+  for (const [family, client, published, task, other] of [
+    ['ipv4', '192.0.2.1', '192.0.2.2', '192.0.2.3', '192.0.2.4'],
+    ['ipv6', '2001:db8::1', '2001:db8::2', '2001:db8::3', '2001:db8::4'],
+  ] as const) {
+    it(`spares a connection from the same client port to another task (${family})`, async () => {
+      const original = `-p tcp -s ${client} -d ${published} --sport 40000 --dport 8080`;
+      const reply = `-r ${task} -q ${client} --reply-port-src 80 --reply-port-dst 40000`;
+      const conntrack = (line: string) => systemTools.run('conntrack', line.split(' '));
+      const listAfterDeleting = (address: string) => {
+        systemTools.deleteByReplyTuple!({ server: { address, port: 80 }, client: { address: client, port: 40_000 } });
+        return conntrack(`-L -f ${family} ${original}`);
+      };
+      await conntrack(`-I ${original} ${reply} --state TIME_WAIT -t 120`);
+      // More errors than the socket's buffer holds.
+      const absent = { server: { address: other, port: 81 }, client: { address: client, port: 1 } };
+      for (let count = 0; count < 5000; count++) systemTools.deleteByReplyTuple!(absent);
+      assert.match(await listAfterDeleting(other), /TIME_WAIT/);
+      assert.equal(await listAfterDeleting(task), '');
+    });
+  }
+});
+
 describe('half-closed connections in the kernel', () =>
   halfClosedContract(async () => (await create()).plane, { asked, servers }));
 

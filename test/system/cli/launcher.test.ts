@@ -43,7 +43,10 @@ describe('bin/shoal', function () {
       'daemon',
       '--help',
     );
-    assert.equal(stdout + stderr, `0 1 --max-semi-space-size=16 --no-sparkplug -- ${program} daemon --help\n`);
+    assert.equal(
+      stdout + stderr,
+      `0 1 --max-semi-space-size=16 --no-sparkplug --disable-warning=ExperimentalWarning -- ${program} daemon --help\n`,
+    );
   });
 
   it('refuses a Node.js that package.json does not admit, as its install script does', async () => {

@@ -27,6 +27,7 @@ describe('bin/shoal', () => {
       process.execPath,
       '--max-semi-space-size=16',
       '--no-sparkplug',
+      '--disable-warning=ExperimentalWarning',
       join(packageRoot(), 'bin', 'shoal'),
     ]);
   });

@@ -14,6 +14,7 @@ import {
   type TrackedConnection,
 } from '../../tools/conntrack.js';
 import type { KernelTools } from '../../tools/kernel-tools.js';
+import type { ReplyTuple } from '../../tools/netlink.js';
 import type { Destination, Destinations } from '../dnat-targets.js';
 
 /** How often connections to removed endpoints are read. */
@@ -144,7 +145,7 @@ export class ConnectionDraining {
       const busy = new Set<string>();
       const observed = new Set<string>();
       const moves = new Map<string, Redirects>();
-      for (const flow of await listConnections(tools, this.addresses())) {
+      for (const flow of await listConnections(tools, this.addresses(), (ended) => this.deleteEnded(ended))) {
         const retired = this.destinationOf(flow);
         if (retired === undefined) continue;
         observed.add(flow.key);
@@ -173,16 +174,25 @@ export class ConnectionDraining {
     }
   }
 
+  /**
+   * When a container stops, the engine lists its entries, and then deletes each by the client's addresses and ports. A client that has reused its port
+   * by then would lose its new connection to another task. So the entries are deleted here first, by the task's address, which no new connection has.
+   */
+  private deleteEnded(tuple: ReplyTuple): void {
+    if (this.destinationOf({ protocol: 'tcp', ...tuple.server }) === undefined) return;
+    try {
+      this.options.tools.deleteByReplyTuple?.(tuple);
+    } catch (error) {
+      this.options.limitations?.set('ended-connections-kept', messageOf(error));
+    }
+  }
+
   /** The addresses of the removed destinations. */
   private addresses(): Set<string> {
     return new Set([...this.destinations.keys()].map(addressOf));
   }
 
-  private destinationOf({
-    protocol,
-    address,
-    port,
-  }: TrackedConnection): { taskID: string; since_ms: number } | undefined {
+  private destinationOf({ protocol, address, port }: Pick<TrackedConnection, 'protocol' | 'address' | 'port'>) {
     return this.destinations.get(`${protocol} ${address} ${port}`) ?? this.destinations.get(address);
   }
 

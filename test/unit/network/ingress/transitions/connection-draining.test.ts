@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
 import { createLogger } from 'winston';
 import { ShoalError } from '../../../../../src/model/errors.js';
+import { NodeLimitations } from '../../../../../src/model/node/node-limitations.js';
 import { formerTasks } from '../../../../../src/model/node/restart-window.js';
 import { ConnectionDraining } from '../../../../../src/network/ingress/transitions/connection-draining.js';
 import { parseConnections } from '../../../../../src/network/tools/conntrack.js';
 import type { KernelTools } from '../../../../../src/network/tools/kernel-tools.js';
+import type { ReplyTuple } from '../../../../../src/network/tools/netlink.js';
 import { ManualClock } from '../../../../helpers/manual-clock.js';
 
 /** A connection as `conntrack -L` prints it; bytes of what was said beyond headers of 52 bytes a packet. */
@@ -13,6 +15,7 @@ class Line {
   answered = 0;
   packets = 5;
   expiresIn_s = 431_999;
+  mark = 0x53000000;
   constructor(
     readonly from: number,
     readonly address: string,
@@ -27,7 +30,7 @@ class Line {
     const answers = this.answered > 0 || protocol === 'tcp' ? packets : 0;
     const start = protocol === 'tcp' ? `tcp      6 ${this.expiresIn_s} ${state}` : 'udp      17 29';
     const unreplied = state === 'SYN_SENT' || answers === 0 ? '[UNREPLIED] ' : '';
-    return `${start} src=10.0.0.9 dst=10.0.0.1 sport=${from} dport=8080 ${zone === '' ? '' : `zone-orig=${zone} `}${words(this.asked, packets)} ${unreplied}src=${address} dst=10.0.0.9 sport=80 dport=${from} ${words(this.answered, answers)} mark=1392508928 use=1`;
+    return `${start} src=10.0.0.9 dst=10.0.0.1 sport=${from} dport=8080 ${zone === '' ? '' : `zone-orig=${zone} `}${words(this.asked, packets)} ${unreplied}src=${address} dst=10.0.0.9 sport=80 dport=${from} ${words(this.answered, answers)} mark=${this.mark} use=1`;
   }
 }
 
@@ -40,6 +43,8 @@ describe('connections to tasks that left rotation', () => {
   let looks: number;
   let read: number;
   let isMissing: boolean;
+  let deleteByReplyTuple: (tuple: ReplyTuple) => void;
+  let limitations: NodeLimitations;
   const to = (taskID: string) => ({ taskID, keepsHttpUntouched: false });
   const both = new Map([
     ['tcp 172.17.0.2 80', to('a')],
@@ -54,6 +59,8 @@ describe('connections to tasks that left rotation', () => {
     looks = 0;
     read = 0;
     isMissing = false;
+    deleteByReplyTuple = () => {};
+    limitations = new NodeLimitations(clock);
     const tools: KernelTools = {
       async run(_command, args, _input, keep = () => true) {
         looks += args[0] === '-L' ? 1 : 0;
@@ -69,12 +76,13 @@ describe('connections to tasks that left rotation', () => {
         );
         return '';
       },
+      deleteByReplyTuple: (tuple) => deleteByReplyTuple(tuple),
       async setSysctl() {},
       sysctl: () => undefined,
       hasDevice: () => false,
       legacyTables: () => [],
     };
-    retiring = new ConnectionDraining({ tools, clock, log: createLogger({ silent: true }) });
+    retiring = new ConnectionDraining({ tools, clock, log: createLogger({ silent: true }), limitations });
     retiring.onDrained(() => {
       released += 1;
     });
@@ -126,6 +134,28 @@ describe('connections to tasks that left rotation', () => {
     await retiring.destinationsChanged(both, onlyB);
     assert.equal(read, 2);
     assert.deepEqual(retiring.drainingTasks(), ['a']);
+  });
+
+  it('are deleted once they have ended, except those from another node, which may still send new ones', async () => {
+    const deleted: number[] = [];
+    deleteByReplyTuple = ({ client }) => deleted.push(client.port);
+    lines = ['TIME_WAIT', 'CLOSE', 'ESTABLISHED', 'TIME_WAIT'].map((state, at) => new Line(at, '172.17.0.2', state));
+    lines[3]!.mark += 2;
+    await retiring.destinationsChanged(both, onlyB);
+    assert.deepEqual(deleted, [0, 1]);
+    lines = [new Line(2, '172.17.0.2', 'TIME_WAIT')];
+    await pass(600);
+    assert.deepEqual([deleted, released], [[0, 1, 2], 1]);
+  });
+
+  it('are still waited for if ended ones cannot be deleted, which the node reports', async () => {
+    deleteByReplyTuple = () => {
+      throw new ShoalError('unavailable', 'no socket');
+    };
+    lines = [new Line(1, '172.17.0.2', 'TIME_WAIT'), new Line(2, '172.17.0.2')];
+    await retiring.destinationsChanged(both, onlyB);
+    assert.deepEqual(retiring.drainingTasks(), ['a']);
+    assert.deepEqual(limitations.list(), [{ Code: 'ended-connections-kept', Reason: 'no socket', Subjects: [] }]);
   });
 
   it('keep their task busy at once, and until they have ended; those to others do not count', async () => {
