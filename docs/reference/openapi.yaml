@@ -5502,6 +5502,9 @@ components:
         ResolveImages:
           type: boolean
           description: image names are resolved again, even if they are unchanged
+        PullsImages:
+          type: boolean
+          description: "with ResolveImages: unchanged services with data also get newer images"
         Fingerprint:
           type: string
           description: from a dry run; the request fails with a conflict if it would now make different changes

@@ -11,6 +11,7 @@ export { createUpstreamController } from './https/upstreams/controller.js';
 export { createImageCheckController } from './image-updates/checks/controller.js';
 export { createImageUpdateController } from './image-updates/controller.js';
 export { createImageFallbackController } from './image-updates/lookups/controller.js';
+export { createObservedPinController } from './image-updates/observed-pins.js';
 export { createReservationController } from './isolation/controller.js';
 export { createLeaseController } from './leases/controller.js';
 export { createTakeoverController } from './migration/compose/controller.js';

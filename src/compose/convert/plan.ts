@@ -19,6 +19,8 @@ export interface StackPlan {
   /** Each after those that it depends on. */
   services: [ServiceSpec, readonly [string, ComposeService]][];
   networks: { own: NetworkRequest[]; external: string[] };
+  /** Unchanged services with data also get newer images. */
+  pullsImages?: boolean;
 }
 
 /** Converts and validates a project without contacting the cluster. Throws `ComposeError` with file and line. */
@@ -58,7 +60,13 @@ export async function planStack(
 }
 
 /** The plan as the daemon takes it. The services are the plan's own specifications, not copies. */
-export function deployRequestOf({ networks, files, services }: StackPlan): DeployRequest {
+export function deployRequestOf({ networks, files, services, pullsImages }: StackPlan): DeployRequest {
   const Services = services.map(([Spec]) => ({ Spec }));
-  return { Networks: networks.own, Secrets: files.secret, Configs: files.config, Services };
+  return {
+    Networks: networks.own,
+    Secrets: files.secret,
+    Configs: files.config,
+    Services,
+    ...(pullsImages && { PullsImages: true }),
+  };
 }

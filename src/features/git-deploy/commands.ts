@@ -24,7 +24,7 @@ export const gitCommands: FeatureCommands = {
     entry('logs', 'Fetch the build log of a deployment from git', () => sources().then((m) => m.gitLogs)),
     entry(['ls', 'list'], 'List the stacks that are deployed from git', () => sources().then((m) => m.gitLs)),
     entry('pause', 'Stop deploying new commits of one or more stacks', () => sources().then((m) => m.gitPause)),
-    entry('redeploy', "Deploy a stack's latest commit now, optionally with new variables or credentials", () =>
+    entry('redeploy', "Deploy a stack's latest commit now, or its current commit with new variables", () =>
       deployments().then((m) => withDataGuard(m.gitRedeploy)),
     ),
     entry('resume', 'Deploy new commits of one or more paused stacks again', () => sources().then((m) => m.gitResume)),

@@ -64,6 +64,23 @@ export function findUnpulledRun(view: View, source: GitSource): GitRun | undefin
   return isLatest && driftedServicesOf(view, source).length === 0 ? run : undefined;
 }
 
+/** The commit that the stack's services are from, also after a rollback; undefined before its first deployment. */
+export function deployedCommitOf(view: View, source: GitSource): string | undefined {
+  const whole = wholeView(view);
+  let restored = Number.POSITIVE_INFINITY;
+  for (const entry of userDeploymentsOf(whole, source.ID).toReversed()) {
+    const isUndone = entry.Outcome?.State === 'failed' && servicesChangedSince(whole, entry).length > 0;
+    if (entry.Number > restored || isUndone) continue;
+    // A later commit that changed nothing may have begun to use the variable.
+    if (entry.ID === source.DeploymentID && lastAttemptOf(source)?.State === 'deployed')
+      return source.Runs.findLast(({ State }) => isOneOf(State, ['deployed', 'unchanged']))!.Commit;
+    if (entry.RolledBackTo) restored = entry.RolledBackTo;
+    else if (entry.Author?.Name === tokenOfSource(view, source)?.Spec?.Name && entry.Author?.Commit)
+      return entry.Author.Commit;
+  }
+  return source.Runs.findLast(({ State }) => State === 'deployed')?.Commit;
+}
+
 /** Commits that touch nothing of the stack must not push out the others. */
 export function withNewRun(source: GitSource, fields: Pick<Partial<GitRun>, 'Commit' | 'Options'>): GitSource {
   const run = complete('GitRun', { ...fields, Number: (source.Runs.at(-1)?.Number ?? 0) + 1, State: 'queued' });

@@ -17,6 +17,7 @@ import {
   rolledBackImagesOf,
 } from './followed-image.js';
 import { imageLabels } from './labels.js';
+import { withObservedPin } from './observed-pins.js';
 import { withImageUpdate } from './report/image-update.js';
 import { awaitsTrialRun } from './scheduled-trial.js';
 import { imageOfSpec, isSameImage, withImageNamed } from './spec-image.js';
@@ -26,7 +27,7 @@ import { followWarnings } from './warnings.js';
 const replaced_max = 100;
 
 export const imageUpdateRules: ServiceRules = {
-  updated,
+  updated: (after, update) => updated(withObservedPin(after, update), update),
   specWarnings: followWarnings,
   warnings: imageWarnings,
   shown: withImageUpdate,

@@ -63,6 +63,7 @@ export const labelTable: readonly LabelRow[] = [
   ownLabel('shoal.routed-ports', 'container', "The ports for HTTP routes that a task's container was created with"),
   ownLabel('shoal.one-off', 'container', 'Marks the container of a one-off task'),
   ownLabel('shoal.image', 'container', 'The image that the node resolved for a task whose image is not pinned'),
+  ownLabel('shoal.image-digest', 'container', 'The digest of the image in shoal.image'),
   ownLabel('shoal.network.addresses', 'container', 'Overlay IP addresses requested by an unmanaged container'),
   ownLabel('shoal.network.nameservers', 'container', 'DNS servers requested by an unmanaged container'),
   ownLabel('shoal.network.resolvers', 'container', 'DNS servers from --dns or the engine, used on overlay networks'),

@@ -19,6 +19,7 @@ const unordered: ReadonlySet<string> = new Set(['Secrets', 'Configs']);
  */
 export function comparableTaskSpec(spec: TaskSpec): Record<string, unknown> {
   const { TaskTemplate } = normaliseServiceSpec(complete('ServiceSpec', { TaskTemplate: spec }));
+  if (spec.ImagePin?.IsObserved) TaskTemplate!.ImagePin = null; // the tasks without a pin run that image
   return withoutEmpty(messageType('TaskSpec'), TaskTemplate!);
 }
 

@@ -18,6 +18,7 @@ export const labelNames = {
 
 /** Only on containers of tasks without an image pin: see TaskStatus.Image. */
 export const foundImageLabel = 'shoal.image';
+export const foundDigestLabel = 'shoal.image-digest';
 
 /** Only on containers that were created with ports for HTTP routes: these, with commas between them. */
 export const httpPortsLabel = 'shoal.routed-ports';

@@ -72,4 +72,4 @@ export interface ImageStore {
   listLayers(): Promise<readonly (readonly string[])[]>;
 }
 
-export type ImageIdentity = Pick<StoredImage, 'platform' | 'key' | 'exposedPorts'>;
+export type ImageIdentity = Pick<StoredImage, 'platform' | 'key' | 'exposedPorts'> & { digest?: string };

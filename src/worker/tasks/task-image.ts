@@ -4,7 +4,7 @@ import { reason } from '../../model/reasons/reasons.js';
 import { copyName, isMovableName } from '../../model/service/image-name.js';
 import { digestReference, keyReference, pullPolicyOf } from '../../model/service/image-pin.js';
 import type { PinnedImage, Task } from '../../model/types.js';
-import { foundImageLabel } from '../container/labels.js';
+import { foundDigestLabel, foundImageLabel } from '../container/labels.js';
 import type { Container } from '../engine/container.js';
 import { imageUnavailable, type OnImageWait, pullVerifierOf, type VerifyPull } from './image-pulls.js';
 import type { TaskContext } from './task-context.js';
@@ -82,7 +82,8 @@ export class TaskImage {
         this.verify,
       );
       const found = isMovableName(image) ? await images.identify(name) : undefined;
-      return calls.create(name, found && { [foundImageLabel]: `${found.platform} ${found.key}` });
+      const digest = found?.digest && { [foundDigestLabel]: found.digest };
+      return calls.create(name, found && { [foundImageLabel]: `${found.platform} ${found.key}`, ...digest });
     };
     if (policy.refreshAfter_ms !== undefined) await this.refresh(image, policy.refreshAfter_ms);
     try {

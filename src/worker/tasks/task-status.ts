@@ -1,7 +1,7 @@
 import { complete } from '../../model/encoding/codec.js';
 import { type Explanation, factsOf, reason } from '../../model/reasons/reasons.js';
 import type { Reason, Task, TaskState, TaskStatus } from '../../model/types.js';
-import { foundImageLabel } from '../container/labels.js';
+import { foundDigestLabel, foundImageLabel } from '../container/labels.js';
 import { type ForwardedPorts, type NodeReachability, reportedPorts } from '../container/ports.js';
 import type { Container } from '../engine/container.js';
 
@@ -41,7 +41,7 @@ export function buildTaskStatus(
   node: { id: string } & NodeReachability,
 ): TaskStatus {
   const { container, lacking = [] } = now;
-  const Image = container?.labels[foundImageLabel];
+  const { [foundImageLabel]: Image, [foundDigestLabel]: ImageDigest } = container?.labels ?? {};
   const Warning = now.toleratedFailure?.slice(0, warningLength_max) ?? before.Warning;
   const isRunning = now.state === 'running' && container !== undefined;
   const ports = isRunning ? reportedPorts(task, container, node, now.forwarded) : { addresses: [], published: [] };
@@ -60,6 +60,7 @@ export function buildTaskStatus(
     AppliedBy: node.id,
     ...(now.listening && { Listening: now.listening }),
     ...(Image && { Image }),
+    ...(ImageDigest && { ImageDigest }),
     ...(task.Status?.ImagePorts && { ImagePorts: task.Status.ImagePorts }),
     ...(Warning && { Warning }),
     ...(now.reusedAt && { ReusedAt: now.reusedAt }),

@@ -40,6 +40,7 @@ export class StackCluster {
   pushes = 0;
   /** What a task's node has found under the name of its image, where that is not pinned. */
   imageOf: (task: Task) => string = () => '';
+  imageDigestOf: (task: Task) => string | undefined = () => undefined;
   isBroken = (image: string): boolean => image.startsWith(brokenImage);
   /** Whether the tasks of jobs do not complete. */
   keepsRunning = false;
@@ -208,6 +209,7 @@ export class StackCluster {
         Err: State === 'rejected' ? this.pullError : '',
         Timestamp: Time,
         Image: this.imageOf(task),
+        ImageDigest: this.imageDigestOf(task),
       };
       return State ? [{ Action: 'observe', Task: { ID: task.ID, Status } }] : [];
     });

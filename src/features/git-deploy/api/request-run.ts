@@ -7,14 +7,17 @@ import { parseDotenv } from '../../../compose/dotenv.js';
 import { retryOnConflict, updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { matchesStack } from '../../../model/access/roles.js';
 import { complete } from '../../../model/encoding/codec.js';
+import { shortCommit } from '../../../model/events/describe.js';
 import { newID } from '../../../model/ids.js';
 import { tryParseJSON } from '../../../model/text.js';
 import type { GitRequest, GitResult, GitRunOptions, GitSettings, GitSource } from '../../../model/types.js';
 import { fail } from '../../../model/validate/check.js';
 import { checkObjectName } from '../../../model/validate/names.js';
+import type { View } from '../../../store/view.js';
 import { isClearTextURL, parseGitLocation, pathInRepository } from '../location.js';
 import { removeLogsOfFormerRuns } from '../run-logs.js';
-import { lastAttemptOf, openRunOf, withCancelledRuns, withNewRun } from '../runs.js';
+import { deployedCommitOf, lastAttemptOf, openRunOf, withCancelledRuns, withNewRun } from '../runs.js';
+import { redeployCommand } from '../wording.js';
 import { generateStackKeys, readGitCredentials } from './credentials.js';
 import { requireSource } from './describe-source.js';
 import { authorizeSourceChange, mayChangeVariables, planRights } from './source-rights.js';
@@ -45,7 +48,7 @@ export async function requestRun(
     const changed = withRequest(stored ?? (await newSource(api, stack)), request);
     const { TokenID, operations, warnings } = planRights(caller, view, changed, request, api.random);
     const Options = {
-      ...optionsOf(changed, request, caller.role === 'admin'),
+      ...optionsOf(view, changed, request, caller.role === 'admin'),
       FormerSettings: formerSettingsOf(stored, changed, request),
     };
     const source = withNewRun(withCancelledRuns({ ...changed, TokenID }, 'a later request has replaced it'), {
@@ -59,6 +62,10 @@ export async function requestRun(
     if (Location !== undefined && isClearTextURL(source.Settings!.URL))
       warnings.push(
         'the URL is not encrypted, so anyone on the path to the server can change what is deployed. Use HTTPS or SSH',
+      );
+    if (Options.KeptCommit && ![Options.KeptCommit, ''].includes(source.Commit))
+      warnings.push(
+        `the stack stays at commit ${shortCommit(Options.KeptCommit)}. To deploy the latest commit: ${redeployCommand(stack)}`,
       );
     if (source.IsPaused) warnings.push(`watching stays paused. To resume it: shoal git resume ${stack}`);
     return { Run: source.Runs.at(-1)!.Number, Warnings: warnings };
@@ -117,12 +124,20 @@ function withRequest(source: GitSource, request: GitRequest): GitSource {
   };
 }
 
-function optionsOf(source: GitSource, { Options, Location }: GitRequest, isAdmin: boolean): GitRunOptions {
+function optionsOf(
+  view: View,
+  source: GitSource,
+  { Options, Location, Variables }: GitRequest,
+  isAdmin: boolean,
+): GitRunOptions {
   const [options, last] = [complete('GitRunOptions', Options ?? {}), lastAttemptOf(source)];
   // The owner has read what this commit would lose, and a later one may lose more.
   const isReviewed = options.AcceptsDataLoss && Location === undefined && last?.State === 'blocked';
+  const keepsCommit = Variables !== undefined && Location === undefined;
+  const reviewedCommit = isReviewed ? last.Options?.KeptCommit : undefined;
   return {
     ...options,
+    KeptCommit: keepsCommit ? deployedCommitOf(view, source) : reviewedCommit,
     AcceptedDigest: isReviewed ? last.Digest : '',
     MayGrantBuilds: isAdmin && (Location !== undefined || source.DeploymentID === '') && !source.DeniesBuilds,
   };

@@ -89,7 +89,11 @@ export const gitRedeploy: CommandSpec = {
     ...runFlags,
     { ...allowBuildsFlag, defaultText: 'unchanged' },
     { ...credentialsFlag, defaultText: 'unchanged' },
-    { ...envFileFlag, usage: "Replace the stack's stored variables with those of a file", values: 'file' },
+    {
+      ...envFileFlag,
+      usage: "Replace the stack's stored variables with those of a file, and keep the deployed commit",
+      values: 'file',
+    },
     resetHostKeyFlag,
     { ...roleFlag, defaultText: 'unchanged' },
   ],

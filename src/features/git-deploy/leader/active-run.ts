@@ -35,8 +35,12 @@ export function withClaimedRun(view: View, source: GitSource, run: GitRun, now: 
     FormerDeployment: deploymentsOf(view, source.ID).at(-1)?.Number ?? 0,
   };
   const claimed = withChangedRun(source, run.Number, { ...first, State: 'running', Attempts: run.Attempts + 1 });
-  return { ...claimed, Commit: run.Commit || source.Commit };
+  return { ...claimed, Commit: headAfter(source, run, run.Commit) };
 }
+
+/** A kept commit is not the head: the next poll would take the head for new, even if it was rolled back. */
+const headAfter = (source: GitSource, { Options }: GitRun, commit: string) =>
+  (!Options?.KeptCommit && commit) || source.Commit;
 
 /** One attempt of a run that this manager has claimed. */
 export class ActiveRun {
@@ -125,7 +129,7 @@ export class ActiveRun {
     );
     const stored = await this.#update((source, run) => ({
       ...withChangedRun(source, run.Number, Object.fromEntries(texts)),
-      Commit: String(found.Commit ?? source.Commit).slice(0, 64),
+      Commit: headAfter(source, run, String(found.Commit ?? '').slice(0, 64)),
       ...(KnownHosts?.startsWith(source.KnownHosts) && KnownHosts.length < knownHostsLength_max && { KnownHosts }),
       ...(Builds && { Builds: complete('GitSource', { Builds }).Builds }),
     }));

@@ -1,5 +1,6 @@
 import { exponentialDelay } from '../../../model/async/backoff.js';
 import { timestamp } from '../../../model/async/clock.js';
+import { complete } from '../../../model/encoding/codec.js';
 import { messageOf } from '../../../model/errors.js';
 import { staysStopped } from '../../../model/service/downtime.js';
 import type { GitRun, GitSource } from '../../../model/types.js';
@@ -153,7 +154,9 @@ function withRetriedPull(view: View, source: GitSource, now_ms: number): GitSour
   if (!failed || sourceStateOf(view, source, now_ms) !== 'watching') return undefined;
   const failures = source.Runs.filter(({ Digest }) => Digest === failed.Digest).length;
   const wait_ms = exponentialDelay(failures, pullRetry.first_ms, pullRetry.max_ms);
-  return hasPassed(source.Runs.at(-1)!.EndedAt, wait_ms, now_ms) ? withNewRun(source, {}) : undefined;
+  const { KeptCommit } = failed.Options ?? {};
+  const fields = KeptCommit ? { Options: complete('GitRunOptions', { KeptCommit }) } : {};
+  return hasPassed(source.Runs.at(-1)!.EndedAt, wait_ms, now_ms) ? withNewRun(source, fields) : undefined;
 }
 
 const hasPassed = (time: string, wait_ms: number, now_ms: number) => Math.abs(now_ms - Date.parse(time)) >= wait_ms;

@@ -114,8 +114,8 @@ function flagsOf({ settings, options, RegistryLogins }: DeployJob): FlagValues {
   set(stackAuthFlag, RegistryLogins !== '');
   set(runJobsFlag, options?.RunsJobs);
   set(newReadingFlag, options?.AcceptsNewReading);
-  // A tag that has moved must not restart a database because of a commit to another service.
-  values.set(resolveImageFlag, options?.Builds ? 'always' : 'changed');
+  // A tag that has moved must not restart a service because of a commit to another.
+  if (!options?.Builds) values.set(resolveImageFlag, 'changed');
   for (const profile of settings.Profiles) values.set(profileFlag, profile);
   return values;
 }

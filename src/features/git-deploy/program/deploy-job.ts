@@ -49,9 +49,9 @@ export async function runDeployJob(job: DeployJob, git: GitCommand, daemon: Daem
   }
 }
 
-async function fetchCommit({ access, settings }: DeployJob, git: GitCommand, daemon: DaemonConnection) {
+async function fetchCommit({ access, settings, options }: DeployJob, git: GitCommand, daemon: DaemonConnection) {
   try {
-    const [head] = await findHeads(git, access.url, [settings.Ref]);
+    const [head] = await findHeads(git, access.url, [options?.KeptCommit ?? settings.Ref]);
     if (!head?.commit) {
       const branches = head?.branches.length ? `Its branches: ${abbreviatedList(head.branches)}` : 'It has no branches';
       throw new LocationError(`${missingRefText(settings.Ref)}. ${branches}.`);

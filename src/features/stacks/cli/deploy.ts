@@ -32,7 +32,7 @@ import { type BuiltImage, buildImages } from './build/build-images.js';
 import { type BuildMode, chooseImages } from './build/choose-images.js';
 import { printObjects } from './diff.js';
 import { gitCommitOf, gitRepositoryOf } from './git-commit.js';
-import { imageOptionsOf, resolveImageFlag, stackAuthFlag } from './image-flags.js';
+import { asksForPull, imageOptionsOf, resolveImageFlag, stackAuthFlag } from './image-flags.js';
 import { relativePath } from './project/open-project.js';
 import { loadSelectedProject, type ProjectFiles, projectFilesOf, projectFlags } from './project-flags.js';
 import { checkReading, newReadingFlag } from './readings/guard.js';
@@ -127,6 +127,7 @@ export async function deployFiles(context: CommandContext, values: FlagValues, t
   const project = target.nameImages?.(chosen) ?? chosen;
   // Everything is read and validated before anything is built.
   const plan = await planStack(surroundingsOf(context), stack, withoutBuildSecrets(project, selected));
+  plan.pullsImages = asksForPull(values);
   project.notes.print(context, project.services);
   if (!values.get(newReadingFlag)) await checkReading(context, stack, plan, readFormer);
   for (const [spec] of plan.services) target.changeService?.(spec);

@@ -15,7 +15,7 @@ import { checkCluster } from './apply/check-cluster.js';
 import { type ObjectPreview, previewStack, previewsOf } from './apply/preview.js';
 import { stackEndpoint } from './apply/send.js';
 import { chooseImages } from './build/choose-images.js';
-import { imageOptionsOf, resolveImageFlag, stackAuthFlag } from './image-flags.js';
+import { asksForPull, imageOptionsOf, resolveImageFlag, stackAuthFlag } from './image-flags.js';
 import { loadSelectedProject, projectFlags } from './project-flags.js';
 import { surroundingsOf } from './surroundings.js';
 
@@ -46,6 +46,7 @@ export const stackDiff: CommandSpec = {
     const { project: selected, names } = await loadSelectedProject(context, values, stack);
     const { project, present } = await chooseImages(context, stack, selected, 'missing');
     const plan = await planStack(surroundingsOf(context), stack, withoutBuildSecrets(project, selected));
+    plan.pullsImages = asksForPull(values);
     await checkCluster(context, stack, plan);
     const kept = values.get(pruneFlag) ? names.map((name) => stackServiceName(stack, name)) : undefined;
     const paths = await sendProject(context, stack, plan, { isDryRun: true });

@@ -7,9 +7,11 @@ const resolveModes = ['always', 'changed', 'never'];
 export const resolveImageFlag = textFlag(
   'resolve-image',
   'Query the registry to resolve image digest and supported platforms ("always", "changed", "never")',
-  { defaultText: '"always"', values: resolveModes },
+  { defaultText: '"always", except that unchanged services with data keep their image', values: resolveModes },
 );
 export const stackAuthFlag = booleanFlag('with-registry-auth', 'Send registry authentication details to Swarm agents');
+
+export const asksForPull = (values: FlagValues): boolean => values.get(resolveImageFlag) === 'always';
 
 export function imageOptionsOf(values: FlagValues): ImageOptions {
   const resolve = values.get(resolveImageFlag) ?? 'always';

@@ -4,11 +4,13 @@ import { silenceWarnings } from '../../../api/services/image-pins.js';
 import { ShoalError } from '../../../model/errors.js';
 import type { DeployStep, NetworkSpec, OperationInit, StackService } from '../../../model/types.js';
 import type { PlannedTakeover } from '../../migration/compose/begin.js';
+import { deploymentsOf } from '../history/entries.js';
 import { objectsOfStack } from '../stack-objects.js';
 import { markAlreadyBroken } from './already-broken.js';
 import { fileSteps, type WantedFile } from './file-steps.js';
 import { inOrderOfHandovers, releasePorts } from './handovers.js';
 import { withJobRun, withoutOutdatedRun } from './jobs.js';
+import { findKeptImages, type KeptImages } from './kept-images.js';
 import { warnOfManualChanges } from './manual-changes.js';
 import { networkStep } from './network-step.js';
 import type { Rehearsal, Rehearsed } from './rehearsal.js';
@@ -24,6 +26,8 @@ export interface WantedStack {
   /** The names of the stack's other services that stay; undefined: all do. */
   keptServices: readonly string[] | undefined;
   resolvesImages: boolean;
+  /** See kept-images.ts. */
+  keepsImagesOfData?: boolean;
   /** The number of the deployment that had it; 0 if it is no rollback. */
   rollsBackTo: number;
   /** Of a rollback to an automatic image update: the names of its services. */
@@ -41,9 +45,14 @@ export interface WantedStack {
  */
 export async function decideSteps(rehearsal: Rehearsal, stack: string, wanted: WantedStack): Promise<Rehearsed> {
   const { project = [] } = wanted;
-  // First, since the record decides what the services may mount.
-  if (project.length > 0) await propose(rehearsal.api, requireManager(rehearsal.api), project);
-  const all = await rehearseAll(rehearsal, stack, wanted);
+  let all = await rehearseAll(rehearsal, stack, wanted);
+  const keptImages = findKeptImages(rehearsal, wanted.keepsImagesOfData ? wanted.services : []);
+  if (keptImages.size > 0) {
+    const asFound = deploymentsOf(rehearsal.store, stack).find(({ ID }) => !rehearsal.before.get('Deployment', ID));
+    rehearsal.begin(rehearsal.before, undefined);
+    if (asFound) rehearsal.apply([{ Action: 'create', ID: asFound.ID, Deployment: asFound }]);
+    all = await rehearseAll(rehearsal, stack, wanted, keptImages);
+  }
   const changesAnything = all.some(({ steps }) => steps[0]!.Action !== 'none');
   const decided: Rehearsed = { steps: [], operations: [...project] };
   for (const { steps, operations } of all) {
@@ -68,7 +77,14 @@ export function addStackWarnings({ steps }: Rehearsed, warnings: readonly string
   if (last) steps.push({ ...last, Warnings: [...last.Warnings, ...warnings] });
 }
 
-async function rehearseAll(rehearsal: Rehearsal, stack: string, wanted: WantedStack): Promise<Rehearsed[]> {
+async function rehearseAll(
+  rehearsal: Rehearsal,
+  stack: string,
+  wanted: WantedStack,
+  keptImages?: KeptImages,
+): Promise<Rehearsed[]> {
+  // First, since the record decides what the services may mount.
+  if (wanted.project?.length) await propose(rehearsal.api, requireManager(rehearsal.api), wanted.project);
   const { view } = rehearsal;
   const all: Rehearsed[] = [];
   const take = async (what: string, basis: unknown, act: () => Promise<DeployStep[]>) => {
@@ -96,14 +112,16 @@ async function rehearseAll(rehearsal: Rehearsal, stack: string, wanted: WantedSt
   const downtime = Array.from(deployed.values(), ({ Stop, Maintenance }) => [Stop, Maintenance]);
   for (const { given, released } of inOrderOfHandovers(wanted.services, deployed)) {
     const existing = deployed.get(given.Spec!.Name);
-    const service = withFileIDs(view, given);
+    const keeping = keptImages?.get(given.Spec!.Name);
+    const service = withFileIDs(view, keeping?.service ?? given);
+    if (keeping) service.warnings.push(keeping.warning);
     const what = `${existing ? 'update' : 'create'} service ${given.Spec!.Name}`;
     await take(what, [service, existing, released, downtime], async () => {
       const step = await serviceStep(
         rehearsal,
         service,
         existing,
-        wanted.resolvesImages,
+        wanted.resolvesImages && !keeping,
         wanted.takeover?.replaces(given.Spec!.Name),
       );
       await releasePorts(rehearsal, step.ID, released);

@@ -49,6 +49,7 @@ export async function deployStack(
     ),
     keptServices: Prune ? Kept : undefined,
     resolvesImages: ResolveImages,
+    keepsImagesOfData: ResolveImages && !request.PullsImages,
     runsJobs: request.RunJobs,
     rollsBackTo: 0,
     takeover,

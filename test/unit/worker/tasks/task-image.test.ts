@@ -100,5 +100,7 @@ describe('the image of a task', () => {
 
   it('is told to the managers if there is no pin', async () => {
     assert.deepEqual(await create(null, { identify: identify('sha256:5') }), ['app linux/amd64 sha256:5']);
+    const pulled = async () => ({ platform: 'linux/amd64', key: 'sha256:5', digest: 'sha256:6' });
+    assert.deepEqual(await create(null, { identify: pulled }), ['app linux/amd64 sha256:5 sha256:6']);
   });
 });
