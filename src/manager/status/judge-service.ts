@@ -23,7 +23,13 @@ import {
   stateTimeOf,
 } from './service-slots.js';
 import { findShortages } from './shortages.js';
-import { healthCheckNotices, overdueProblem, stalledUpdateProblem, tasksLackingNodes } from './slow-starts.js';
+import {
+  healthCheckNotices,
+  listenTimeoutNotices,
+  overdueProblem,
+  stalledUpdateProblem,
+  tasksLackingNodes,
+} from './slow-starts.js';
 import { explainFailure, failureRemedy, withTaskEvidence } from './task-failures.js';
 import { pausedUpdateProblem, reportUpdate, rolledBackProblem } from './update-report.js';
 
@@ -114,7 +120,7 @@ function judgeSlots(slots: ServiceSlots, dependents: readonly string[]): Judgeme
   const found: Judgement = {
     health: overdue && health.State === 'starting' ? { ...health, State: 'waiting' } : health,
     problems: [...problems, ...past.filter((problem) => problem !== undefined)],
-    notices: problems.length === 0 ? healthCheckNotices(slots) : [],
+    notices: [...(problems.length === 0 ? healthCheckNotices(slots) : []), ...listenTimeoutNotices(slots)],
     finalFailure,
     waiting,
     outage,

@@ -13,7 +13,7 @@ export const listenLabels = {
   timeout: labelRow('shoal.listen.timeout', durationFrom('1s'), {
     ...shared,
     flag: 'listen-timeout',
-    help: 'How long an update waits for a new task to listen on the ports of the old tasks',
+    help: "How long an update waits for a new task to listen on the ports of the old tasks, and a project's task may take to become healthy",
     default: '5m',
   }),
 };

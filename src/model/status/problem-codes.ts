@@ -129,6 +129,11 @@ export interface ProblemCodes {
    * @fix Wait if the application starts slowly. Otherwise, check the output of the health check.
    */
   'health-check-awaited': 'notice';
+  /**
+   * A task of a project is not healthy yet, or does not listen yet, and its listen timeout ends within a minute.
+   * @fix If it needs more time, as for a migration, raise `--listen-timeout`. That does not replace the task.
+   */
+  'listen-timeout-near': 'notice';
 
   // Rolling updates: guide/services.md
   /**

@@ -10,7 +10,7 @@ export interface ContainerEvidence {
   /** The kernel has killed one of its processes, not necessarily the first. */
   wasOutOfMemory: boolean;
   /** The last health check, if it has failed. */
-  failedCheck?: { exitCode: number; output: string } | undefined;
+  failedCheck?: { exitCode: number; output: string; command?: string | undefined } | undefined;
   /** The end of its log; empty if that cannot be read. */
   log: string;
   imagePlatform?: Platform | undefined;
@@ -31,9 +31,12 @@ export async function readContainerEvidence(
     .inspect({ abortSignal } as Docker.ImageInspectOptions)
     .catch(() => undefined);
   const check = State.Health?.Log?.at(-1);
+  const command = Config.Healthcheck?.Test?.slice(1).join(' ');
   return {
     wasOutOfMemory: State.OOMKilled,
-    failedCheck: check?.ExitCode ? { exitCode: check.ExitCode, output: withoutCutWord(check.Output) } : undefined,
+    failedCheck: check?.ExitCode
+      ? { exitCode: check.ExitCode, output: withoutCutWord(check.Output), command }
+      : undefined,
     log: (Config.Tty ? log : withoutFrames(log)).toString('utf8'),
     imagePlatform: image && { OS: image.Os, Architecture: image.Architecture },
   };

@@ -32,6 +32,7 @@ export class HttpCheck {
   constructor(
     private task: Task,
     private readonly context: Pick<TaskContext, 'clock' | 'observation'>,
+    private readonly toleratesFailures: () => boolean,
     private readonly onChange: () => void,
   ) {
     this.#label = task.Spec?.ContainerSpec?.OptionLabels[optionLabel(httpCheckKey)];
@@ -68,7 +69,8 @@ export class HttpCheck {
       const isNews = before === 'starting' && failure?.text !== this.failure?.text && ++reports <= startReports_max;
       this.failure = failure;
       failures = failure ? failures + 1 : 0;
-      const hasFailed = before === 'starting' ? clock.monotonic() >= startBy_ms : failures >= setting('Retries');
+      const isOverdue = clock.monotonic() >= startBy_ms && !this.toleratesFailures();
+      const hasFailed = before === 'starting' ? isOverdue : failures >= setting('Retries');
       this.health = failure === undefined ? 'healthy' : hasFailed ? 'unhealthy' : before;
       if (isNews || this.health !== before) this.onChange();
       await pause(

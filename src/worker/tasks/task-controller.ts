@@ -67,7 +67,7 @@ export class TaskController {
     this.readiness = new TaskReadiness(task, context, {
       onListening: (listening) => this.reporter.reportListening(listening),
       onProgress: (why) => this.reportProgress(why),
-      onPassed: () => this.loop.start(),
+      onVerdict: () => this.loop.start(),
       onFailed: (why) => this.interrupt(why),
     });
     this.reporter = new StatusReporter(task.ID, task.Status ?? initialStatus, context);
@@ -226,7 +226,8 @@ export class TaskController {
   private checkHealth(): void {
     const { known } = this;
     if (known === undefined || known === 'unknown' || this.failure) return;
-    const isUnhealthy = known.health === 'unhealthy';
+    const isTolerated = this.status.State !== 'running' && this.readiness.toleratesFailures;
+    const isUnhealthy = known.health === 'unhealthy' && !isTolerated;
     if (isUnhealthy && this.outside.mayBeStopping) return;
     this.failure = isUnhealthy
       ? explained('task: unhealthy container', reason('unhealthy', {}))
@@ -390,7 +391,8 @@ export class TaskController {
     const { State: state } = this.status;
     this.updateChecks();
     this.readiness.begin(this.known);
-    if (this.known.health === 'starting') void this.evidence.watchHealth(this.reporter, this.startAborted.signal);
+    if (isOneOf(this.known.health, ['starting', 'unhealthy']))
+      void this.evidence.watchHealth(this.reporter, this.startAborted.signal);
     // Adopted, or its ports changed; or other services wait for its start, and not for its health.
     const mayHaveNews =
       state === 'running' ? await this.forwardPorts() : state === 'starting' && this.readiness.isAwaited(this.known);

@@ -6,7 +6,7 @@ import { withTimeLimit } from '../../model/async/time-limit.js';
 import { messageOf } from '../../model/errors.js';
 import { isPlatform } from '../../model/node/platforms.js';
 import { type Explanation, explained, hasReason, reason } from '../../model/reasons/reasons.js';
-import { lastLinesOf } from '../../model/task/task-output.js';
+import { lastLinesOf, outputLines_max } from '../../model/task/task-output.js';
 import type { Platform, Task, TaskOutput, TaskState, TaskStatus } from '../../model/types.js';
 import type { ContainerEvidence } from '../engine/container-evidence.js';
 import { checkData } from './data-check.js';
@@ -103,7 +103,11 @@ export class TaskEvidence {
     // These lines reach backups, and the CI logs of commands that wait.
     const linesOf = (text: string) => lastLinesOf(maskOutput(text, this.#secrets));
     const checkOutput = check && (check.output.trim() || `(no output, exit code ${check.exitCode})`);
-    return { Log: linesOf(log), HealthCheck: linesOf(checkOutput ?? '') };
+    const origin = this.task.Spec?.ContainerSpec?.Healthcheck?.Test.length ? 'service' : 'image';
+    const masked = maskOutput(check?.command ?? '', this.#secrets).replace(/\s+/g, ' ');
+    const command = masked ? lastLinesOf(`command, from the ${origin}: ${masked}`) : [];
+    const HealthCheck = [...command, ...linesOf(checkOutput ?? '').slice(command.length - outputLines_max)];
+    return { Log: linesOf(log), HealthCheck };
   }
 }
 

@@ -5,6 +5,7 @@ import { diskLabels } from '../../../model/node/disk-labels.js';
 import { openCanariesOf } from '../../../model/service/canary-status.js';
 import { holdTime_ms } from '../../../model/service/connection-hold.js';
 import { registryOf } from '../../../model/service/image-name.js';
+import { listenLabels } from '../../../model/service/listen-labels.js';
 import { monitor_ms_default } from '../../../model/service/policy-defaults.js';
 import { isReleaseTask, isReleaseUndecided } from '../../../model/service/release.js';
 import { restartConditionOf } from '../../../model/service/release-jobs.js';
@@ -35,7 +36,7 @@ interface SentTask {
   attachments: readonly NetworkAttachment[];
 }
 
-type ProjectFields = Pick<Task, 'ChecksData' | 'RestartCondition'>;
+type ProjectFields = Pick<Task, 'ChecksData' | 'HealthWaitMilliseconds' | 'RestartCondition'>;
 type Dependencies = Pick<AssignmentsInit, 'Secrets' | 'Configs' | 'RemovedSecretIDs' | 'RemovedConfigIDs'>;
 
 /**
@@ -181,6 +182,7 @@ function projectFieldsOf(view: View, task: Task): ProjectFields | undefined {
   const service = view.get('Service', task.ServiceID);
   if (!service?.Release) return undefined;
   return {
+    HealthWaitMilliseconds: Math.ceil(listenLabels.timeout.read(service.Spec?.Labels)),
     ...(needsDataCheck(service, task) && { ChecksData: true }),
     ...(!service.Spec?.TaskTemplate?.RestartPolicy && { RestartCondition: restartConditionOf(service) }),
   };

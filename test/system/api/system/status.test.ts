@@ -188,6 +188,30 @@ describe('what is up, and what needs attention', () => {
     assert.deepEqual(await agreedStatus(dashboard), ['running', 'no-http-proxy']);
   });
 
+  it('tells a waiting deployment how to extend the listen timeout a minute ahead, which keeps the task', async () => {
+    await start();
+    await deploy('image: web');
+    const report = world.report.bind(world);
+    const awaited = { Reasons: [reason('checks-awaited', { checks: 'health' })] };
+    world.report = (task, state) => {
+      if (state !== 'running') report(task, state);
+      else if (task.Status?.State !== 'starting') report(task, 'starting', awaited);
+    };
+    await deploy('image: slow', 's', '--detach');
+    const hint = async () => /\$ shoal (service update .*--listen-timeout.*)/.exec((await shoal(['status'])).out)?.[1];
+    const tasks = () => Array.from(world.store.list('Task'), ({ ID, DesiredState }) => `${ID} ${DesiredState}`);
+    world.pass(230_000);
+    assert.equal(await hint(), undefined);
+    world.pass(20_000);
+    const before = tasks();
+    assert.match((await fixture.call('GET', '/shoal/rollouts?service=s_web')).text, /--listen-timeout 15m s_web/);
+    assert.equal((await shoal((await hint())!.split(' '))).code, 0);
+    world.pass(100_000);
+    assert.deepEqual([await hint(), tasks()], [undefined, before]);
+    const [service] = world.store.list('Service');
+    assert.deepEqual([service!.Release?.State, service!.UpdateStatus?.State], ['open', 'updating']);
+  });
+
   it('is printed once by a deployment, however often the tasks fail', async () => {
     await start();
     const report = world.report.bind(world);

@@ -76,6 +76,7 @@ describe('the HTTP health check of a task with a route', () => {
       const check = new HttpCheck(
         task,
         { clock, observation: new PortObservation({ request } as PortProbe) },
+        () => false,
         () => {},
       );
       check.begin({ id: 'c', pid: 1, address: '' });
@@ -83,4 +84,23 @@ describe('the HTTP health check of a task with a route', () => {
       assert.equal(check.health, health);
     });
   }
+
+  it('fails a task that has never passed only once failures are no longer tolerated', async () => {
+    const task = complete('Task', { Spec: { ContainerSpec: { OptionLabels: { 'shoal.health-http': '/up' } } } });
+    const request: PortProbe['request'] = async () => ({ status: 503, headers: {} });
+    const clock = new ManualClock();
+    const until_ms = clock.monotonic() + 300_000;
+    const context = { clock, observation: new PortObservation({ request } as PortProbe) };
+    const check = new HttpCheck(
+      task,
+      context,
+      () => clock.monotonic() < until_ms,
+      () => {},
+    );
+    check.begin({ id: 'c', pid: 1, address: '' });
+    await clock.advance(299_000);
+    assert.equal(check.health, 'starting');
+    await clock.advance(2_000);
+    assert.equal(check.health, 'unhealthy');
+  });
 });

@@ -431,6 +431,32 @@ describe('agent', () => {
       assert.equal(only().phase, 'exited');
     });
 
+    it("that has never passed ends a project's task only after its wait, which may be extended", async () => {
+      const id = assign(1, check, { HealthWaitMilliseconds: 300_000 });
+      await clock.advance(10);
+      engine.setHealth(only().id, 'unhealthy');
+      await clock.advance(290_000);
+      node.assign({ ...node.tasks.get(id)!, HealthWaitMilliseconds: 600_000 });
+      await clock.advance(309_000);
+      assert.deepEqual([node.state(id), only().phase], ['starting', 'running']);
+      await clock.advance(2_000);
+      assert.deepEqual([node.state(id), node.status(id).Err], ['failed', 'task: unhealthy container']);
+    });
+
+    it("that passes late lets a project's task run, and ends it at once when it fails again", async () => {
+      const id = assign(1, check, { HealthWaitMilliseconds: 300_000 });
+      await clock.advance(10);
+      for (const [health, state] of [
+        ['unhealthy', 'starting'],
+        ['healthy', 'running'],
+        ['unhealthy', 'failed'],
+      ] as const) {
+        engine.setHealth(only().id, health);
+        await clock.advance(5_000);
+        assert.equal(node.state(id), state);
+      }
+    });
+
     it('that fails takes the task out of load balancing before its container is stopped', async () => {
       const EndpointPorts = [{ Protocol: 'tcp', TargetPort: 80, PublishedPort: 8080, PublishMode: 'ingress' }];
       const id = assign(1, {}, { Spec: { ContainerSpec: { Image: 'web', ...check, ...sleeper }, EndpointPorts } });

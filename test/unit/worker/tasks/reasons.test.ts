@@ -110,6 +110,15 @@ describe('the reasons that a node reports', () => {
     );
   });
 
+  it("come with the health check's command and its origin, however long its output is", async () => {
+    const failedCheck = { exitCode: 1, output: 'no\n'.repeat(20), command: 'ping\n db://ann:hunter22@db' };
+    await run({ Healthcheck }, () => Object.assign(engine.running()[0]!.evidence, { failedCheck }));
+    assert.deepEqual(lastStatus().Output?.HealthCheck, [
+      'command, from the service: ping db://ann:********@db',
+      ...Array(19).fill('no'),
+    ]);
+  });
+
   it('name the health check while a task starts, and the output of its failed check is there until it is healthy', async () => {
     const failedCheck = { exitCode: 7, output: '' };
     assert.deepEqual(await run({ Healthcheck }, () => Object.assign(engine.running()[0]!.evidence, { failedCheck })), [
