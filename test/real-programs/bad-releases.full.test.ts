@@ -75,7 +75,7 @@ describe('a release of Express with an uploads volume, beside a worker or behind
       if (site.name === 'uploads') assert.match(await site.shoal('exec uploads_worker printenv RELEASE'), /2-good/);
     }));
 
-  it('that has also written a file is paused, and keeps running', () =>
+  it('that has also changed an existing file is paused, and keeps running', () =>
     forEachSite(async (site) => {
       const { code, output } = await site.deploy('writes-only-500');
       assert.equal(code, 1, output);

@@ -63,9 +63,11 @@ export interface NodeFeature {
   beforeReuse?(container: Pick<ContainerSummary, 'id' | 'labels'>): Promise<void>;
   /** Sees the container before each step. Returns why the task cannot go on, if so. */
   review?(task: Task, container: Container): Explanation | undefined;
+  /** The task has got its container. May be called again. */
+  recordCreation?(task: Task): void;
   /** The task's container is about to be started. */
   recordStart?(task: Task): void;
-  /** For the report of an unexpected end; `task` has the status before it. `mayRun`: for Task.DataCheckAt. Never rejects. At most one feature has it. */
+  /** For the report of an end; `task` has the status before it. `mayRun`: for Task.DataCheckAt. Never rejects. At most one feature has it. */
   isDataUnchanged?(task: Task, mayRun?: boolean): Promise<boolean>;
   /** The task is to end, whether or not the engine can be told. May be called again. `isRemoved`: with its service or slot, so it gets no successor. */
   recordEnding?(taskID: string, isRemoved: boolean): void;

@@ -266,7 +266,7 @@ export class TaskController {
       case 'report-running':
         return this.reportRunning();
       case 'report-shutdown':
-        return this.reportState('shutdown');
+        return this.reportEnd({ state: 'shutdown' });
       case 'report-failed':
         return this.reportEnd(endByError(this.failure!, stateOrder(this.status.State) >= stateOrder('starting')));
       case 'report-lost':
@@ -313,6 +313,7 @@ export class TaskController {
     const created = await this.taskContainer.create(signal, (why) => this.reportProgress(why));
     this.known = created === 'reused' ? 'unknown' : created;
     this.outside.recordCreation(created === 'reused');
+    if (created) for (const feature of this.context.features) feature.recordCreation?.(this.assigned);
   }
 
   /** After a feature has made the task wait, nothing is started: the next step looks at the container again. */

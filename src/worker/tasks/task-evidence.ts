@@ -37,8 +37,8 @@ export class TaskEvidence {
   }
 
   /** Whether an end in this state needs `explain`. That includes a program that exits with 0 although it should keep running. */
-  isNeeded(state: TaskState, { DataCheckAt, Http }: Task): boolean {
-    if (DataCheckAt) return true;
+  isNeeded(state: TaskState, { ChecksData, DataCheckAt, Http }: Task): boolean {
+    if (ChecksData || DataCheckAt) return true;
     if (state !== 'complete') return state !== 'shutdown';
     return !this.task.JobIteration && (Boolean(Http) || (this.task.Spec?.RestartPolicy?.Condition || 'any') === 'any');
   }
@@ -46,7 +46,7 @@ export class TaskEvidence {
   /** The final status with its cause and the task's last output. `before`: the task with its last reported status. */
   async explain(status: TaskStatus, before: Task): Promise<TaskStatus> {
     const isDataUnchanged = checkData(this.context, before);
-    const evidence = await this.collect();
+    const evidence = status.State === 'shutdown' && status.Err === '' ? undefined : await this.collect();
     const cause =
       status.State === 'complete' ? undefined : findCause(status, evidence, this.context.description().Platform);
     // Checks also fail because a program has crashed.

@@ -6,10 +6,8 @@ import { openCanariesOf } from '../../../model/service/canary-status.js';
 import { holdTime_ms } from '../../../model/service/connection-hold.js';
 import { registryOf } from '../../../model/service/image-name.js';
 import { listenLabels } from '../../../model/service/listen-labels.js';
-import { monitor_ms_default } from '../../../model/service/policy-defaults.js';
 import { isReleaseTask, isReleaseUndecided } from '../../../model/service/release.js';
 import { restartConditionOf } from '../../../model/service/release-jobs.js';
-import { monitorPeriod_ms } from '../../../model/status/rollout.js';
 import { restartsLocally } from '../../../model/task/local-restarts.js';
 import { isSpared } from '../../../model/task/spared-tasks.js';
 import { isStopRequested } from '../../../model/task/task-states.js';
@@ -188,11 +186,8 @@ function projectFieldsOf(view: View, task: Task): ProjectFields | undefined {
   };
 }
 
-/** The check delays the report of a failure, which a shorter monitoring period would then miss. */
-function needsDataCheck(service: Service, task: Task): boolean {
-  if (!service.Release?.Data || !isReleaseUndecided(service)) return false;
-  return isReleaseTask(service, task) && monitorPeriod_ms(service) >= monitor_ms_default;
-}
+const needsDataCheck = (service: Service, task: Task): boolean =>
+  Boolean(service.Release?.Data) && isReleaseUndecided(service) && isReleaseTask(service, task);
 
 function noFiles(): Dependencies {
   return { Secrets: [], Configs: [], RemovedSecretIDs: [], RemovedConfigIDs: [] };

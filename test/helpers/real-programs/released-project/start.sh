@@ -3,7 +3,8 @@ case $RELEASE in
 *exits*) echo 'no module named stripe'; exit 1 ;;
 *slow-crash*) sleep 12; echo 'no module named stripe'; exit 1 ;;
 *slow*) sleep 12 ;;
-*writes*) touch /uploads/index ;;
+1-good) [ ! -d /uploads ] || touch /uploads/index ;;
+*writes*) echo migrated >>/uploads/index ;;
 *deaf*) exec sleep 9999 ;;
 *late-crash*) limit='timeout -s KILL 40' ;;
 esac
