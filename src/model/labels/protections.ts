@@ -23,7 +23,8 @@ export function withProtections(stored: ServiceSpec | null | undefined, given: S
   for (const { row, name } of knownLabels('service', kept)) {
     if (name in given.Labels) continue;
     const value = row.read({ [row.name]: kept[name]! });
-    if (!((row.main ?? name) in Labels) || row.conflict?.(value, { ...given, Labels }, name)) delete Labels[name];
+    if (!((row.main ?? name) in Labels) || row.conflict?.(value, withStoredDefaults({ ...given, Labels }), name))
+      delete Labels[name];
   }
   return { ...given, Labels };
 }
