@@ -988,6 +988,11 @@ paths:
           description: Name of the stack
           schema:
             type: string
+        - name: deployment
+          in: query
+          description: The number of the deployment whose release is shown
+          schema:
+            type: string
       responses:
         "200":
           description: Success
@@ -1469,6 +1474,29 @@ paths:
             application/json:
               schema:
                 $ref: "#/components/schemas/Error"
+        default:
+          $ref: "#/components/responses/Error"
+  /shoal/stacks/{name}/accept:
+    post:
+      operationId: acceptRelease
+      tags:
+        - Stacks
+      summary: Keep the release of a stack, and end its watch
+      description: "Required role: operate."
+      x-required-role: operate
+      parameters:
+        - name: name
+          in: path
+          required: true
+          schema:
+            type: string
+      responses:
+        "204":
+          description: Success
+        "401":
+          $ref: "#/components/responses/Unauthorized"
+        "403":
+          $ref: "#/components/responses/Forbidden"
         default:
           $ref: "#/components/responses/Error"
   /shoal/stacks/{name}/stop:
@@ -5581,7 +5609,7 @@ components:
           description: the job is skipped because it has run before, and a newer version has run since
         IsAlreadyBroken:
           type: boolean
-          description: the service is unchanged and did not work before, so commands do not wait for it
+          description: only in entries of 0.5.0
         Preview:
           $ref: "#/components/schemas/Preview"
           description: dry run of a service, without Changes and Warnings; steps are numbered for this service alone
@@ -8031,22 +8059,49 @@ components:
           description: All tasks have run for the monitoring period.
         IsWatched:
           type: boolean
-          description: The leader still acts on a failure of the release.
-        IsFailing:
-          type: boolean
-          description: The release has failed, and is about to be rolled back or paused.
+          description: The leader still acts on a failure of the service.
         Outcome:
           type: array
           description: "Sentences for a command that fails: which versions run, and what is left to the owner."
           items:
             type: string
+        Phase:
+          type: string
+          description: Absent if no release decides the outcome.
+          enum:
+            - comparing
+            - failed
+            - reverting
+            - rolled-back
+            - rolling
+            - succeeded
+            - superseded
+            - watching
+        Deployment:
+          type: number
+          description: Its number in the stack's history.
         Cause:
           type: string
-          description: Why the release was rolled back or paused.
+          description: Why the release looks bad.
+        Message:
+          type: string
+          description: The same, with what has come of it.
+        IsAtFault:
+          type: boolean
+          description: "If the service is at fault: the task whose log has details."
+        FailedTask:
+          type: object
+          properties:
+            ID:
+              type: string
+            Slot:
+              type: string
+          required:
+            - ID
+            - Slot
       required:
         - IsStable
         - IsWatched
-        - IsFailing
         - Outcome
     ReplicaCount:
       type: object
@@ -8373,7 +8428,7 @@ components:
                       description: total number of nodes that the reason applies to
         Release:
           $ref: "#/components/schemas/ReleaseProgress"
-          description: "Present for a release, and for the services of a stack: a command that leaves the service unfinished has then failed."
+          description: "Present for a project's service, and for all services of a stack: a command that leaves the service unfinished has then failed."
       required:
         - ID
         - Name

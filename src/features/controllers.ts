@@ -21,11 +21,9 @@ export { createReceiverTestController } from './notifications/test-controller.js
 export { createOneOffController } from './one-off/controller.js';
 export { createRebalancingController } from './rebalancing/controller.js';
 export { createReleaseController } from './releases/controller.js';
-export { createReleaseWatchController } from './releases/watch/controller.js';
 export { createScheduleController } from './schedules/controller.js';
 export { createSpareImageController } from './spare-images/controller.js';
 export { createStackHistoryController } from './stacks/controller.js';
-export { createDeploymentOutcomeController } from './stacks/history/outcome-controller.js';
 export { createTrashController } from './trash/controller.js';
 export { createBackupController } from './volume-data/backups/controller.js';
 export { createPasswordRotationController } from './volume-data/backups/passwords/controller.js';

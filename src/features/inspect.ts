@@ -5,5 +5,5 @@ export { describeHttpRoutes } from './https/inspect.js';
 export { describeImageUpdates } from './image-updates/inspect.js';
 export { describeLease } from './leases/inspect.js';
 export { describeNotifications } from './notifications/inspect.js';
-export { describeReleaseWatch } from './releases/watch/inspect.js';
+export { describeReleaseWatch } from './releases/inspect.js';
 export { describeSchedule } from './schedules/inspect.js';

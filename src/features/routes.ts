@@ -14,6 +14,7 @@ export { migrationRoutes } from './migration/routes.js';
 export { receiverRoutes } from './notifications/routes.js';
 export { oneOffRoutes } from './one-off/routes.js';
 export { projectRoutes } from './project-files/routes.js';
+export { releaseRoutes } from './releases/routes.js';
 export { settingsRoutes } from './settings/routes.js';
 export { stackRoutes } from './stacks/routes.js';
 export { copyRoutes } from './task-access/copy/routes.js';

@@ -8,7 +8,7 @@ import { leaseRules } from './leases/service-writes.js';
 import { takeoverRules } from './migration/service-writes.js';
 import { nodeEncryptionRules } from './node-encryption/service-writes.js';
 import { projectRules } from './project-files/service-writes.js';
-import { releaseWatchRules } from './releases/watch/service-writes.js';
+import { releaseWatchRules } from './releases/status.js';
 import { scheduleRules } from './schedules/service-writes.js';
 import { stackRules } from './stacks/service-writes.js';
 import { recoveryRules } from './volume-data/recovery/service-writes.js';

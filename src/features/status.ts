@@ -17,6 +17,7 @@ export { overlapStatus } from './overlap-guard/status.js';
 export { readinessStatus } from './readiness/status.js';
 export { redundancyStatus } from './redundancy/status.js';
 export { probeStatus } from './releases/probe/status.js';
+export { releaseStatus } from './releases/status.js';
 export { schedulesStatus } from './schedules/status.js';
 export { spareImagesStatus } from './spare-images/status.js';
 export { stacksStatus } from './stacks/status.js';

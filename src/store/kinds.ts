@@ -65,6 +65,7 @@ export const kinds: { readonly [K in ObjectKind]: Kind<ObjectTypes[K]> } = {
     conceal: concealVolume,
   },
   Deployment: { word: 'deployment', hasUniqueName: true, stackOf, onlyByAdmins: false, conceal: concealDeployment },
+  Release: { word: 'release', stackOf: ({ Stack }) => Stack, onlyByAdmins: false },
   Lease: { word: 'lease', onlyByAdmins: 'seen' },
   VolumeChange: { word: 'volume change', stackOf: ({ Stack }) => Stack, onlyByAdmins: false, conceal: concealVolumes },
   VolumeCopy: { word: 'volume copy', stackOf: ({ Stack }) => Stack, onlyByAdmins: false, conceal: concealVolumes },

@@ -3,10 +3,11 @@ import type { View } from './view.js';
 
 /** What services are now, and what a rollback or a restore from the trash can make of them. Their images, secrets and configs must stay. */
 export function* restorableSpecs(view: View): Iterable<ServiceSpec> {
-  for (const { Spec, PreviousSpec, Release } of view.list('Service')) {
+  for (const { Spec, PreviousSpec, Release, OpenRelease } of view.list('Service')) {
     if (Spec) yield Spec;
     if (PreviousSpec) yield PreviousSpec;
-    if (Release?.FormerSpec) yield Release.FormerSpec;
+    const other = OpenRelease?.OtherSpec ?? Release?.FormerSpec;
+    if (other) yield other;
   }
   for (const { Content } of view.list('Deployment')) {
     for (const { Spec } of Content?.Services ?? []) if (Spec) yield Spec;

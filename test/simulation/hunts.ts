@@ -23,6 +23,7 @@ import { soleWriterMutants, volumeMutants } from './cluster/volume-mutants.js';
 import { withoutManagersMutants } from './cluster/without-managers/mutants.js';
 import type { Mutant } from './mutants.js';
 import { raftMutants } from './raft/mutants.js';
+import { releaseMutants } from './releases/mutants.js';
 import type { ScenarioName } from './scenarios.js';
 
 interface Hunt {
@@ -62,6 +63,7 @@ export const hunts: Record<string, Hunt> = {
   'owner-recovery': { mutants: recoveryMutants, source: 'src', seeds: 100, scenario: 'owner-recovery' },
   far: { mutants: farApartMutants, source: 'src', seeds: 20, scenario: 'far' },
   idle: { mutants: idleMutants, source: 'src', seeds: 30, scenario: 'idle' },
+  releases: { mutants: releaseMutants, source: 'src', seeds: 10, scenario: 'releases' },
   schedules: { mutants: schedulesMutants, source: 'src', seeds: 5, scenario: 'schedules' },
 };
 

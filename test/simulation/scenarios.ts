@@ -35,7 +35,7 @@ import { simulateFullDisk } from './cluster/without-managers/full-disk.js';
 import { simulateWithoutManagers } from './cluster/without-managers/scenario.js';
 import { simulateDeployments } from './deployments.js';
 import { simulateRaft } from './raft/scenario.js';
-import { simulateReleases } from './releases.js';
+import { simulateReleases } from './releases/scenario.js';
 import type { Settings } from './settings.js';
 import { simulateStackTransactions } from './stack-transactions.js';
 

@@ -184,6 +184,7 @@ describe('the structure of the sources', () => {
       'src/features/cluster-upgrade/cli/upgrade-command.ts',
       'src/manager/backup/open-backup.ts',
       'src/manager/controllers/feature-level.ts',
+      'src/manager/controllers/leader-controllers.ts',
       'src/manager/runtime/manager-runtime.ts',
       'src/network/routes/network-table.ts',
       'src/store/files-in-use.ts',

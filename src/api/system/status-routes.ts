@@ -51,9 +51,11 @@ async function rollouts(api: Api, context: RequestContext): Promise<void> {
   const services = reference
     ? [resolveReference(view, 'Service', reference)]
     : [...view.list('Service')].filter(({ Spec }) => Spec?.Labels[stackLabel] === stack);
+  const entry = view.byName('Deployment', `${stack}/${context.query.get('deployment')}`);
   await sendJSONList(context, services, (service) => {
     const of = { view, service, now_ms: api.clock.now() };
-    return { ...judgeRollout(of), Release: judgeRelease(of, stack ? services : undefined) };
+    const id = entry?.ID ?? service.OpenRelease?.ID ?? service.Release?.DeploymentID ?? '';
+    return { ...judgeRollout(of), Release: stack || service.Release ? judgeRelease(of, id) : undefined };
   });
 }
 

@@ -64,7 +64,7 @@ export const daemonTopics: HelpTopics = {
 const deployTopics: HelpTopics = {
   Images: 'build no-build resolve-image with-registry-auth',
   Confirmations: 'accept-*',
-  Progress: 'detach quiet wait-timeout',
+  Progress: 'detach quiet wait-timeout wait-watch',
 };
 
 /** The flags of the commands that have more than fit on a screen. */

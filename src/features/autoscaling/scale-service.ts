@@ -3,6 +3,7 @@ import type { ServiceLoad } from '../../manager/usage/service-load.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
 import { reason } from '../../model/reasons/reasons.js';
 import { asBackgroundWrite } from '../../model/service/background-writes.js';
+import { withFormerSpecs } from '../../model/service/release.js';
 import type { Reason, ScaleState, ScaleStatus, Service, Task } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import { type Assessment, assessLoad } from './assess-load.js';
@@ -40,7 +41,7 @@ export function scaleService(
   now: number,
 ): Service | undefined {
   const { service, policy, history } = autoscaled;
-  const { Spec, PreviousSpec, ScaleStatus: before } = service;
+  const { Spec, ScaleStatus: before } = service;
   const From = replicasOf(Spec);
   const running = [...view.tasksOfService(service.ID)].filter(
     ({ DesiredState, Status }) => DesiredState === 'running' && Status?.State === 'running',
@@ -58,7 +59,7 @@ export function scaleService(
     ...asBackgroundWrite(service, At),
     Spec: Spec && scaledTo(Spec, To),
     // So that a rollback keeps the number.
-    PreviousSpec: PreviousSpec && scaledTo(PreviousSpec, To),
+    ...withFormerSpecs(service, (former) => scaledTo(former, To)),
     ScaleStatus: { ...state, Changes },
   };
 }

@@ -7,6 +7,7 @@ import { isAutoscaled } from '../../model/service/autoscaling.js';
 import { openCanariesOf } from '../../model/service/canary-status.js';
 import { isSuspended } from '../../model/service/downtime.js';
 import { takeoverLabel } from '../../model/service/import-hold.js';
+import { hasGoneBack } from '../../model/service/release.js';
 import { hasEndingRuns, isScheduledJob } from '../../model/service/schedule-labels.js';
 import { isDesiredUp } from '../../model/task/task-states.js';
 import type { Service, Task } from '../../model/types.js';
@@ -19,7 +20,7 @@ export function whyBusy(view: View, service: Service): string | undefined {
   const what = status?.State.startsWith('rollback') ? 'rollback' : 'update';
   if (isSuspended(service)) return 'its stack is stopped';
   if (isPaused(status)) return `its last ${what} is paused`;
-  if (isUpdating(status) || openCanariesOf(service)) return `its last ${what} has not finished`;
+  if (isUpdating(status) || openCanariesOf(service) || hasGoneBack(service)) return `its last ${what} has not finished`;
   if (takeoverLabel in spec.Labels) return 'its takeover is not confirmed';
   for (const change of view.list('VolumeChange')) {
     if (isUnderWay(change) && change.Uses.some(({ ServiceName }) => ServiceName === spec.Name))

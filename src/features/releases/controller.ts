@@ -1,73 +1,133 @@
-import type { Controller, ControllerPlan, FeatureController } from '../../manager/controllers/controller.js';
+import {
+  type Controller,
+  type ControllerPlan,
+  type FeatureController,
+  transactionsOf,
+} from '../../manager/controllers/controller.js';
+import { earliestOf } from '../../manager/reconcile/plan/plan.js';
+import { isRouted } from '../../manager/reconcile/routed-ports.js';
+import { stackServicesOf } from '../../manager/reconcile/updates/stack-services.js';
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
-import { updatedService } from '../../manager/services/write-service.js';
-import { awaitedJobsOf, verdictByOthers } from '../../manager/status/release-verdicts.js';
-import { ServiceSlots } from '../../manager/status/service-slots.js';
-import { type Explanation, explained, reason } from '../../model/reasons/reasons.js';
-import { isReleaseTask, openReleaseOf, withFailedRelease } from '../../model/service/release.js';
-import { isScheduledJob } from '../../model/service/schedule-labels.js';
-import type { Service } from '../../model/types.js';
+import type { LoadSource } from '../../manager/usage/service-load.js';
+import { isOneOf } from '../../model/collections.js';
+import { featureLevelOf, newestLevel } from '../../model/feature-level.js';
+import { asBackgroundWrite } from '../../model/service/background-writes.js';
+import { stackOf } from '../../model/service/stack-label.js';
+import type { Deployment, OperationInit, Release, ReleasePhase, Service, Task } from '../../model/types.js';
 import type { Change, View } from '../../store/view.js';
-import { failUnplacedJobs } from './unplaced-jobs.js';
-import { whyUnplaced } from './unplaced-tasks.js';
-import { isDormant } from './watch/observation.js';
+import { advanceRelease } from './advance.js';
+import { withProbedBackends } from './frontends.js';
+import { Observation } from './observation.js';
+import { ReleasePlan } from './release-plan.js';
 
-const interval_ms = 1_000;
-/** Time for other tasks to free their resources, and for a restarted node to return. */
-const placement_ms = 25_000;
+/** Between two steps if nothing changes. An ended release stays for commands that still wait for it, and for notifications. */
+const interval_ms: Record<ReleasePhase, number> = {
+  rolling: 250,
+  comparing: 500,
+  reverting: 500,
+  watching: 1_000,
+  failed: 5_000,
+  succeeded: 3_600_000,
+  'rolled-back': 3_600_000,
+  superseded: 3_600_000,
+};
+/** A step reads all tasks of its release, and those of a large one change many times a second. */
+const rest_ms = 50;
 
-/** None in a dry run, which shows the tasks that would wait. */
-export const createReleaseController: FeatureController = ({ upToDate }) =>
-  upToDate ? undefined : new ReleaseController();
+/** None in a dry run, where every task starts. */
+export const createReleaseController: FeatureController = ({ upToDate, load }) =>
+  upToDate ? undefined : new ReleaseController(load);
 
-/** Fails the releases whose tasks cannot start, and those that belong together with a failed one. */
+/** Stores the releases that services and deployments name, and has each take its steps. */
 class ReleaseController implements Controller {
   readonly name = 'releases';
   readonly isPeriodic = true;
-  /** By service: since when this leader has seen it wait for a node. */
-  #unplacedSince = new Map<string, number>();
+  /** By release. */
+  readonly #followed = new Map<string, { seen: Observation; steppedAt: number; dueAt: number }>();
 
-  concerns({ kind, after }: Change): boolean {
-    return kind === 'Service' && ((after as Service | undefined)?.Release?.State ?? 'settled') !== 'settled';
+  constructor(private readonly load: LoadSource | undefined) {}
+
+  concerns({ kind, before, after }: Change, view: View): boolean {
+    if (kind === 'Deployment' || kind === 'Cluster') return true;
+    const service = kind === 'Task' ? view.get('Service', ((after ?? before) as Task).ServiceID) : undefined;
+    const services = kind === 'Service' ? ([before, after] as (Service | undefined)[]) : [service];
+    const ids = kind === 'Release' ? [(after ?? before)!.ID] : services.flatMap((one) => one?.OpenRelease?.ID ?? []);
+    let isSooner = false;
+    for (const followed of ids.map((id) => this.#followed.get(id))) {
+      isSooner ||= !followed || followed.dueAt > followed.steppedAt + rest_ms;
+      if (followed) followed.dueAt = Math.min(followed.dueAt, followed.steppedAt + rest_ms);
+    }
+    return isSooner;
   }
 
   plan(view: View, now: number): ControllerPlan {
-    const services = [...view.list('Service')].filter(({ Release }) => Release);
-    const known = this.#unplacedSince;
-    this.#unplacedSince = new Map();
-    const deployments = Map.groupBy(services, ({ Release }) => Release!.DeploymentID);
-    const changed = services.flatMap((service) => {
-      const cause =
-        verdictByOthers({ view, service, now_ms: now }, deployments.get(service.Release!.DeploymentID)!) ??
-        this.#lackOfNode(view, service, known.get(service.ID), now);
-      if (cause === undefined) return [];
-      return isScheduledJob(service.Spec!.Labels)
-        ? updatedService({ view, now, before: service, given: undefined })
-        : withFailedRelease(service, cause);
-    });
-    const Operations = [
-      ...changed.map((service) => updateIfUnchanged('Service', service)),
-      ...failUnplacedJobs(view, changed, now),
-    ];
+    if (featureLevelOf(view.cluster()) < newestLevel) return { transactions: [] };
+    const named = Map.groupBy([...view.list('Service')], ({ OpenRelease }) => OpenRelease?.ID ?? '');
+    const created = createReleases(view, named, now);
+    if (created.length > 0) return { transactions: transactionsOf('reconcile', now, created), wakeAt: now };
+    for (const id of this.#followed.keys()) if (!view.get('Release', id)) this.#followed.delete(id);
+    const steps = [...view.list('Release')].map((release) =>
+      this.#step(view, now, release, named.get(release.ID) ?? []),
+    );
+    const operations = steps.some((step) => step.length > 0) ? steps : [followBackends(view, now)];
     return {
-      transactions: changed.length > 0 ? [{ Origin: 'reconcile', Time: new Date(now).toISOString(), Operations }] : [],
-      wakeAt: services.some((one) => openReleaseOf(one) && !isDormant(view, one)) ? now + interval_ms : undefined,
+      transactions: operations.flatMap((step) => transactionsOf('reconcile', now, step)),
+      wakeAt: earliestOf(Array.from(this.#followed.values(), ({ dueAt }) => dueAt)),
     };
   }
 
-  /** Once one task of the release has a node, the cluster is short of room, and the release is not at fault. */
-  #lackOfNode(view: View, service: Service, since: number | undefined, now_ms: number): Explanation | undefined {
-    if (!openReleaseOf(service) || service.UpdateStatus?.State !== 'updating') return undefined;
-    if (service.UpdateStatus.Restart) return undefined; // such as a run of swarm-cronjob, which may wait for room
-    if (!service.Release!.RollsBack && service.Spec!.UpdateConfig?.FailureAction !== 'rollback') return undefined;
-    const tasks = [...view.tasksOfService(service.ID)];
-    if (tasks.some((task) => isReleaseTask(service, task) && task.NodeID !== '')) return undefined;
-    const cause = [service, ...awaitedJobsOf({ view, service, now_ms })]
-      .map((one) => whyUnplaced(new ServiceSlots({ view, service: one, now_ms })))
-      .find((one) => one !== undefined);
-    if (cause === undefined) return undefined;
-    this.#unplacedSince.set(service.ID, since ?? now_ms);
-    if (now_ms - (since ?? now_ms) < placement_ms) return undefined;
-    return explained(`a task that no node can run: ${cause}`, reason('release-unplaced', {}));
+  planFailed(): boolean {
+    for (const followed of this.#followed.values()) followed.dueAt = followed.steppedAt + rest_ms;
+    return false;
   }
+
+  #step(view: View, now: number, stored: Release, members: readonly Service[]): OperationInit[] {
+    const { ID, Phase, PhaseAt, Version } = stored;
+    const known = this.#followed.get(ID);
+    if (known && now < known.dueAt && now >= known.steppedAt) return [];
+    const seen = known?.seen.phaseAt === PhaseAt ? known.seen : new Observation(PhaseAt, this.load);
+    const isOver =
+      isOneOf(Phase, ['succeeded', 'rolled-back', 'superseded']) || (Phase === 'failed' && members.length === 0);
+    const wait_ms = isOver ? interval_ms.succeeded : interval_ms[Phase];
+    this.#followed.set(ID, { seen, steppedAt: now, dueAt: now + wait_ms });
+    if (isOver && members.length === 0)
+      return now - Date.parse(PhaseAt) < wait_ms
+        ? []
+        : [{ Action: 'remove', Kind: 'Release', ID, ExpectedVersion: Version!.Index }];
+
+    const ServiceIDs = [...new Set([...stored.ServiceIDs, ...members.map((one) => one.ID)])];
+    const plan = new ReleasePlan(view, now, { ...stored, ServiceIDs }, seen);
+    // It has taken over the services of a release that it has superseded.
+    if (ServiceIDs.length > stored.ServiceIDs.length) plan.enter('rolling', { WatchedUntil: '' });
+    else {
+      seen.beginStep(now);
+      const sites = members[0] && stored.Stack ? stackServicesOf(view, members[0]) : members;
+      for (const site of sites) if (isRouted(view, site)) seen.baselineOf(plan, site);
+      advanceRelease(plan);
+    }
+    return plan.operations();
+  }
+}
+
+/** A deployment also has the services that the next change has taken away already. */
+function createReleases(view: View, named: ReadonlyMap<string, readonly Service[]>, now: number): OperationInit[] {
+  const pending = [...view.list('Deployment')].filter(({ Outcome }) => Outcome?.State === 'pending');
+  const changedBy = (entry: Deployment | undefined) =>
+    (entry?.Steps ?? []).filter(({ Kind, Action }) => Kind === 'service' && !isOneOf(Action, ['none', 'remove']));
+  return [...new Set([...named.keys(), ...pending.map(({ ID }) => ID)])]
+    .filter((id) => id !== '' && !view.get('Release', id))
+    .map((ID) => {
+      const [entry, members = []] = [view.get('Deployment', ID), named.get(ID)];
+      const ServiceIDs = [...new Set([...changedBy(entry), ...members].map((one) => one.ID))];
+      const [Stack, PhaseAt] = [stackOf(entry ?? members[0]!), new Date(now).toISOString()];
+      return { Action: 'create', ID, Release: { ID, Stack, Phase: 'rolling', PhaseAt, ServiceIDs } };
+    });
+}
+
+function followBackends(view: View, now: number): OperationInit[] {
+  const rolling = [...view.list('Release')].filter(({ Phase }) => Phase === 'rolling').map(({ Stack }) => Stack);
+  return [...view.list('Service')]
+    .filter((service) => service.Release?.BackendIDs.length || rolling.includes(stackOf(service)))
+    .flatMap((service) => withProbedBackends(view, service) ?? [])
+    .map((service) => updateIfUnchanged('Service', asBackgroundWrite(service, new Date(now).toISOString())));
 }

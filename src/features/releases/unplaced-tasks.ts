@@ -4,7 +4,6 @@ import { isTaskWanted, type ServiceSlots } from '../../manager/status/service-sl
 import { isUnderWay } from '../../manager/volumes/changes.js';
 import { parseConstraints, satisfies } from '../../model/node/constraints.js';
 import { factsOf, hasReason, nodeIDsOf } from '../../model/reasons/reasons.js';
-import { isJob } from '../../model/service/service-mode.js';
 import { isFinal } from '../../model/task/task-states.js';
 import type { Task } from '../../model/types.js';
 import { demandOf } from '../../scheduler/demand.js';
@@ -14,8 +13,6 @@ import type { View } from '../../store/view.js';
 export function whyUnplaced(slots: ServiceSlots): string | undefined {
   const { Waiting } = judgeProgress(slots);
   if (Waiting?.For === 'node') return Waiting.Message;
-  // A job would keep waiting after the rollback, and migrate the previous version's data once the node has room.
-  if (isJob(slots.service.Spec!.Mode)) return undefined;
   return slots.tasks.some((task) => slots.hasPresentSpec(task) && isTooLargeForItsDataNode(slots.view, task))
     ? `insufficient resources on the node that has the data of ${slots.service.Spec!.Name}`
     : undefined;

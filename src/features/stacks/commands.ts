@@ -6,6 +6,9 @@ import { withDataGuard } from '../../cli/base/data-loss.js';
 export const stackCommands: FeatureCommands = {
   group: 'stack',
   commands: [
+    shoalEntry('accept', 'Keep the latest release of a stack, and end its watch', () =>
+      import('./cli/accept.js').then((m) => m.stackAccept),
+    ),
     entry('config', 'Outputs the final config file, after doing merges and interpolations', () =>
       import('./cli/config.js').then((m) => m.stackConfig),
     ),

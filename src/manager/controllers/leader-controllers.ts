@@ -1,4 +1,5 @@
 import * as features from '../../features/controllers.js';
+import { createReleaseMigration } from '../../migrations/open-releases.js';
 import { newestLevel } from '../../model/feature-level.js';
 import type { Controller, ControllerInputs, FeatureController } from './controller.js';
 import { featureLevelController } from './feature-level.js';
@@ -21,6 +22,8 @@ export function createControllers(inputs: ControllerInputs): Controller[] {
     tunnelSubnetController,
     featureLevelController(inputs.newestLevel ?? newestLevel),
     volumesController,
-    ...Object.values<FeatureController>(features).flatMap((create) => create(inputs) ?? []),
+    ...[createReleaseMigration, ...Object.values<FeatureController>(features)].flatMap(
+      (create) => create(inputs) ?? [],
+    ),
   ];
 }

@@ -1,5 +1,5 @@
 import { isOwnImageUpdate } from '../../model/service/image-following.js';
-import { defaultMonitor_ms, isReleaseUndecided } from '../../model/service/release.js';
+import { defaultMonitor_ms } from '../../model/service/release.js';
 import { restartConditionOf } from '../../model/service/release-jobs.js';
 import { isScheduledJob } from '../../model/service/schedule-labels.js';
 import { type RestartPolicy, taskRestartPolicy } from '../../model/task/restart-policy.js';
@@ -31,7 +31,10 @@ export function restartPolicyOf({ Spec, Release }: Pick<Service, 'Spec' | 'Relea
 export function updatePolicyOf(service: Service): UpdatePolicy {
   const rollingBack = service.UpdateStatus?.State === 'rollback_started';
   const config = (rollingBack ? service.Spec?.RollbackConfig : service.Spec?.UpdateConfig) ?? null;
-  const rollsBack = isOwnImageUpdate(service) || (service.Release?.RollsBack && isReleaseUndecided(service));
+  const isUnjudged = service.Release?.RollsBack && !service.OpenRelease && !service.UpdateStatus?.Restart;
+  const rollsBack = isOwnImageUpdate(service) || isUnjudged;
+  // A release that has worked, and was no worse than the version before it, is put back whatever its tasks do.
+  const asked = service.OpenRelease?.Step === 'kept' ? 'continue' : config?.FailureAction;
   const startsFirst =
     config?.Order === 'start-first' || (service.Release?.StartsFirst === true && !(rollingBack && config?.Order));
   const otherwise = rollsBack ? 'rollback' : 'pause'; // nobody is there to end a pause
@@ -39,8 +42,7 @@ export function updatePolicyOf(service: Service): UpdatePolicy {
     parallelism: parallelismOf(config),
     delay_ms: (config?.Delay ?? 0) / 1e6,
     monitor_ms: config?.Monitor ? config.Monitor / 1e6 : defaultMonitor_ms(service),
-    failureAction:
-      config?.FailureAction === 'continue' || config?.FailureAction === 'rollback' ? config.FailureAction : otherwise,
+    failureAction: asked === 'continue' || asked === 'rollback' ? asked : otherwise,
     maxFailureRatio: config?.MaxFailureRatio ?? 0,
     startFirst: startsFirst && service.Spec?.TaskTemplate?.LeaseMilliseconds === undefined,
   };

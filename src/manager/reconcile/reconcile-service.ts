@@ -1,5 +1,5 @@
 import { reason } from '../../model/reasons/reasons.js';
-import { isSkippedJob } from '../../model/service/release-jobs.js';
+import { isReleaseJob, isSkippedJob } from '../../model/service/release-jobs.js';
 import { totalCompletions } from '../../model/service/service-mode.js';
 import type { Service } from '../../model/types.js';
 import { markOrphaned } from './cleanup/orphaned-tasks.js';
@@ -12,6 +12,7 @@ import { followNamespaceService } from './placement/shared-namespaces.js';
 import { followVolumeChanges } from './placement/volume-changes.js';
 import { isUpdating } from './policy.js';
 import { adoptTasks } from './restarts/adopt-tasks.js';
+import { lastWorkingTask } from './restarts/last-working.js';
 import { releaseReadyTasks } from './restarts/release-tasks.js';
 import { replaceTasks, stopRedundantTasks } from './restarts/replace-tasks.js';
 import { isNeededForRestartCount } from './restarts/restart-counts.js';
@@ -19,7 +20,7 @@ import { isNeededForReuse } from './restarts/reuse-container.js';
 import { awaitsItsNode } from './restarts/spare-tasks.js';
 import { ServiceReconciler } from './service-reconciler.js';
 import { fillEligibleNodes } from './slots/global.js';
-import { endSkippedJob, startJobTasks, stopRedundantSuccessors } from './slots/job.js';
+import { endSkippedJob, recordJobRun, startJobTasks, stopRedundantSuccessors } from './slots/job.js';
 import { scaleDown, scaleUp } from './slots/replicated.js';
 import { awaitsFirstRun, runOf, withoutKeptRuns } from './slots/scheduled-runs.js';
 import { followStackStop } from './slots/suspension.js';
@@ -44,7 +45,11 @@ export function reconcileService(context: ReconcileContext, service: Service): S
     return reconciler;
   }
   if (awaitsFirstRun(reconciler.service)) return reconciler;
-  if (isSkippedJob(service)) return endSkippedJob(reconciler);
+  if (isReleaseJob(service)) recordJobRun(reconciler);
+  // Its release is deciding whether to go back. A task that started now could change data.
+  const isHeld = service.OpenRelease?.Step === 'held';
+  if (isSkippedJob(service) || (isHeld && isReleaseJob(service))) return endSkippedJob(reconciler);
+  if (isHeld) return undefined;
   const planned = reconcileTasks(reconciler);
   if (planned) planProbes(planned);
   return planned;
@@ -101,6 +106,7 @@ function reconcileTasks(reconciler: ServiceReconciler): ServiceReconciler | unde
       (task) =>
         (updating && isUpdateTask(reconciler, task)) ||
         isNeededForRestartCount(reconciler, slot, task) ||
+        task === lastWorkingTask(reconciler, slot) ||
         isNeededForReuse(reconciler, slot, task) ||
         awaitsItsNode(slot, task) ||
         context.silenced.mayBeSilenced(task),

@@ -16,6 +16,7 @@ import { isBeingMoved } from './placement/rebalancing.js';
 import { recentFailures } from './placement/recent-failures.js';
 import type { PlanBuilder } from './plan/plan-builder.js';
 import { historyLimitOf, isUpdating, restartPolicyOf, type UpdatePolicy, updatePolicyOf } from './policy.js';
+import { modelOfRestart, versionToRestart } from './restarts/last-working.js';
 import { restartsOfNewTask } from './restarts/restart-counts.js';
 import { routedPortsOf } from './routed-ports.js';
 import { groupBySlot, mayStillRun, Slot } from './slots/slot.js';
@@ -161,17 +162,20 @@ export class ServiceReconciler {
    *  - after tasks of the slot that are still stopping: at most two run at once, and two only with the update order start-first;
    *  - while another task runs and the order is stop-first: then its node only prepares image and container, and releaseReadyTasks
    *    stops the other one once that is done.
+   *
+   * It has the version of `model`, by default the last that worked in the slot; with null, the service's present one.
    */
   createTask(
     slot: Slot,
-    options: { replaces?: Task; startAfter?: number; isCounted?: boolean; specVersion?: number } = {},
+    options: { replaces?: Task; startAfter?: number; isCounted?: boolean; model?: Task | null } = {},
   ): Task {
     const { now, service } = this;
     const isPreparedFirst = slot.runningTask !== undefined && !this.startsFirst(slot.runningTask);
     const waits = options.startAfter !== undefined || slot.stopping.length > 0 || isPreparedFirst;
     const createdAt = new Date(now).toISOString();
     const canaries = canariesAwaitedBy(service, slot.number);
-    const SpecVersion = options.specVersion ?? canaries?.StableSpecVersion ?? service.SpecVersion;
+    const { model = modelOfRestart(this, slot, options.replaces) } = options;
+    const SpecVersion = model?.SpecVersion ?? canaries?.StableSpecVersion ?? service.SpecVersion;
     const task: Task = {
       ID: newID(this.context.random),
       Version: null,
@@ -213,6 +217,7 @@ export class ServiceReconciler {
     const readiness = this.expectedPorts.ofNewTask(task, slot);
     if (readiness !== undefined) task.Readiness = readiness;
     if (this.visitorRequests.length > 0) task.Probe = complete('TaskProbe', { Requests: this.visitorRequests });
+    if (model) Object.assign(task, versionToRestart(model));
     slot.live.push(task);
     this.#newTasks.add(task);
     this.plan.addTask({

@@ -16,6 +16,7 @@ import type {
   PasswordRotationInit,
   ReceiverInit,
   RecoveryInit,
+  ReleaseInit,
   SecretInit,
   ServiceInit,
   SpareImageInit,
@@ -37,6 +38,7 @@ interface Updatable {
   HttpCertificate: HttpCertificateInit;
   HttpKeys: HttpKeysInit;
   Node: NodeInit;
+  Release: ReleaseInit;
   ComposeTakeover: ComposeTakeoverInit;
   NodePaths: NodePathsInit;
   Network: NetworkInit;

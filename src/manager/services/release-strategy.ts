@@ -1,4 +1,6 @@
 import { namespaceService } from '../../model/service/container-options/shared-namespaces.js';
+import { hasNewTaskSpec } from '../../model/service/release.js';
+import { isJob } from '../../model/service/service-mode.js';
 import { isAttachedToHost } from '../../model/service/service-networks.js';
 import type { Service, ServiceSpec } from '../../model/types.js';
 import type { View } from '../../store/view.js';
@@ -34,16 +36,18 @@ export function stopFirstCause(view: View, service: Service, data: string): stri
 
 /** For the plan of a deployment. Empty unless the service has a release that replaces its tasks. */
 export function describeStrategy(service: Service): string[] {
-  const { State, DeploymentID, StartsFirst, StopFirstCause, RollsBack, Data } = service.Release ?? {};
-  if (State !== 'open' || !DeploymentID) return [];
-  const { startFirst, failureAction } = updatePolicyOf(service);
+  const { StartsFirst, StopFirstCause } = service.Release ?? {};
+  const { FormerSpecVersion, OtherSpec, Data } = service.OpenRelease ?? {};
+  if (!FormerSpecVersion || !hasNewTaskSpec(service) || isJob(service.Spec!.Mode)) return [];
+  const { startFirst } = updatePolicyOf(service);
   const asked = 'update_config says so';
   const order = startFirst
     ? `start-first, because ${StartsFirst ? 'it has an HTTP route and no writable data' : asked}`
     : `stop-first, because ${StopFirstCause || asked}`;
-  const isAsked = failureAction === 'rollback' || service.Spec!.UpdateConfig !== null;
-  const action = RollsBack
-    ? `rollback${Data && `; pause if the new version may have migrated ${Data}`}`
-    : `${failureAction}, because ${isAsked ? asked : 'no earlier version is known to work'}`;
+  const chosen = service.Spec!.UpdateConfig?.FailureAction;
+  const otherwise = OtherSpec
+    ? `rollback${Data && `; pause if the new version has changed the files in ${Data}`}`
+    : 'pause, because no earlier version is known to work';
+  const action = chosen ? `${chosen}, because ${asked}` : otherwise;
   return [`update order: ${order}`, `on failure: ${action}`];
 }

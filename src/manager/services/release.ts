@@ -1,45 +1,97 @@
 import { isDeepStrictEqual } from 'node:util';
 import { complete } from '../../model/encoding/codec.js';
+import { featureLevelOf, newestLevel } from '../../model/feature-level.js';
 import { normaliseServiceSpec } from '../../model/service/comparable-spec.js';
-import { normaliseImageName } from '../../model/service/image-name.js';
-import { isReleaseTask, isReleaseUndecided, mayHaveMigrated } from '../../model/service/release.js';
+import { hasGoneBack } from '../../model/service/release.js';
+import { isUnscheduledJob } from '../../model/service/release-jobs.js';
 import { isJob } from '../../model/service/service-mode.js';
 import { isTaskReady } from '../../model/task/readiness.js';
-import type { Release, Service, ServiceSpec } from '../../model/types.js';
+import type { OpenRelease, ReleaseSettings, Service, ServiceSpec } from '../../model/types.js';
 import { type View, wholeView } from '../../store/view.js';
+import { isPaused, isUpdating } from '../reconcile/policy.js';
+import { routedPortsOf } from '../reconcile/routed-ports.js';
+import { CurrentTasks } from '../reconcile/updates/current-tasks.js';
+import { forceUpdateOf } from '../reconcile/updates/own-changes.js';
 import { replacesTasks } from '../reconcile/updates/replaces-tasks.js';
-import { judgeSpec } from '../status/spec-outcome.js';
-import { leavesWatchRunning, withoutRelease } from './change-during-watch.js';
+import { buildOf } from './job-runs.js';
 import { stopFirstCause, writableDataOf } from './release-strategy.js';
 import type { ServiceUpdate, ServiceWrite } from './service-rules.js';
 
-// Decides on Service.Release when a service is written. See docs/decisions/0099-releases.md.
+// Which release a service belongs to after a write. The leader does the rest: see src/features/releases/advance.ts.
 
-function settledRelease(view: View, service: Service, data = writableDataOf(view, service.Spec!)): Release {
-  return complete('Release', { State: 'settled', StopFirstCause: stopFirstCause(view, service, data) });
+type ReleaseFields = Pick<Service, 'Release' | 'OpenRelease'>;
+
+export function releaseOfNewService(service: Service, write: ServiceWrite): ReleaseFields {
+  const { deploymentID: ID, isRestored, runsJobs } = write;
+  if (!ID) return {};
+  const SkipsJobs = Boolean(isRestored && !runsJobs);
+  return {
+    Release: { ...settingsOf(wholeView(write.view), service), StartsFirst: false, DeploymentID: ID, SkipsJobs },
+    OpenRelease: complete('OpenRelease', { ID, Step: 'applied', FormerSpecVersion: 0 }),
+  };
 }
 
-export const releaseOfNewService = (service: Service, { view, deploymentID }: ServiceWrite): Release | undefined =>
-  deploymentID ? settledRelease(wholeView(view), service) : undefined;
+/** `after`: with its PreviousSpec. */
+export function releaseAfter(after: Service, update: ServiceUpdate): ReleaseFields {
+  const { before, given, deploymentID, isAutomatic, isShoalClient } = update;
+  const [view, spec, open] = [wholeView(update.view), after.Spec!, before.OpenRelease];
+  const isOwn = Boolean(deploymentID || isAutomatic || (isShoalClient && before.Release));
+  const isSame = onlyScalesOrRestarts(before, spec);
+  const SkipsJobs = needsNoJobs(after, update);
+  const isProject = deploymentID || (before.Release && (isOwn || isSame || !given));
+  const Release = isProject ? { ...settingsOf(view, after, before, given ?? spec), SkipsJobs } : undefined;
+  if (!given) return { Release, OpenRelease: undefined };
 
-/** Docker stores its defaults for these keys. The next command would send them back, as if the owner had chosen them. */
-export function withUnsetUpdateKeys(service: Service, given: ServiceSpec): Service {
-  if (!service.Release) return service;
-  const Spec = { ...service.Spec! };
-  for (const key of ['UpdateConfig', 'RollbackConfig'] as const) {
-    const [stored, sent] = [Spec[key], given[key]];
-    if (stored && sent) Spec[key] = { ...stored, Order: sent.Order, FailureAction: sent.FailureAction };
-  }
-  return { ...service, Spec };
+  const isResumed = isOwn && isPaused(before.UpdateStatus);
+  if (open && !deploymentID && !isResumed && (isSame || (isOwn && keepsTasksAndRoutes(view, before, after))))
+    return {
+      Release: before.Release && { ...before.Release, SkipsJobs },
+      OpenRelease: { ...open, OtherSpec: withSameChange(open.OtherSpec, before, spec) },
+    };
+  if (!isOwn || (isSame && !deploymentID && !(open && isResumed))) return { Release, OpenRelease: undefined };
+
+  const ID = deploymentID || `${before.ID}.${before.Version?.Index}`;
+  const OpenRelease = { ...wayBackOf(after, update), ID, Step: 'applied' as const, Data: writableDataOf(view, spec) };
+  const RollsBack = Boolean(OpenRelease.OtherSpec) && !OpenRelease.Data && !given.UpdateConfig?.FailureAction;
+  return { Release: Release && { ...Release, DeploymentID: ID, RollsBack }, OpenRelease };
 }
 
-/** Whether a rollback is to lead to the spec before the service's last release, which has not proved itself. */
+function settingsOf(view: View, service: Service, before = service, given = service.Spec!): ReleaseSettings {
+  const data = writableDataOf(view, service.Spec!) || writableDataOf(view, before.Spec!);
+  const StopFirstCause = stopFirstCause(view, service, data);
+  const StartsFirst = !StopFirstCause && !isJob(service.Spec!.Mode) && given.UpdateConfig?.Order !== 'stop-first';
+  const State = featureLevelOf(view.cluster()) < newestLevel ? 'settled' : ''; // for the migration
+  return complete('ReleaseSettings', { State, StopFirstCause, StartsFirst });
+}
+
+/** A release leads back to the last spec that worked, which an unproven release before it knows. */
+function wayBackOf(after: Service, update: ServiceUpdate): OpenRelease {
+  const { before } = update;
+  if (!skipsLastRelease(update, after.Spec!))
+    return complete('OpenRelease', {
+      OtherSpec: after.PreviousSpec,
+      OtherRegistryAuth: after.PreviousRegistryAuth,
+      FormerSpecVersion: before.SpecVersion,
+    });
+  const open = before.OpenRelease!;
+  const isFix = replacesTasks(before, after.Spec!);
+  return isFix ? open : { ...open, OtherSpec: withSameChange(open.OtherSpec, before, after.Spec!) };
+}
+
+/** Whether a rollback is to lead to the spec before the service's open release. */
 export function skipsLastRelease({ before, view }: ServiceUpdate, next: ServiceSpec): boolean {
-  if (before.Release?.State === 'failed') return before.UpdateStatus?.State === 'paused';
-  if (!isReleaseUndecided(before)) return false;
-  if (before.Stop && before.UpdateStatus === null) return true; // it has never run
-  const serves = [...view.tasksOfService(before.ID)].some((task) => isReleaseTask(before, task) && isTaskReady(task));
-  return (before.UpdateStatus?.State === 'updating' && !serves) || onlyScalesOrRestarts(before, next);
+  if (!before.OpenRelease || hasGoneBack(before) || isJob(next.Mode)) return false;
+  if (onlyScalesOrRestarts(before, next) || isPaused(before.UpdateStatus)) return true;
+  const phase = wholeView(view).get('Release', before.OpenRelease.ID)?.Phase;
+  if (phase === 'watching') return false;
+  const hasServed = !isUpdating(before.UpdateStatus) && !before.Stop && isReadyOrEmpty(view, before);
+  return !hasServed || phase === 'comparing' || phase === 'reverting';
+}
+
+function isReadyOrEmpty(view: View, service: Service): boolean {
+  const current = new CurrentTasks(view);
+  const tasks = [...view.tasksOfService(service.ID)];
+  return tasks.length === 0 || tasks.some((task) => isTaskReady(task) && current.has(service, task));
 }
 
 function onlyScalesOrRestarts(before: Service, next: ServiceSpec): boolean {
@@ -50,75 +102,48 @@ function onlyScalesOrRestarts(before: Service, next: ServiceSpec): boolean {
   return isDeepStrictEqual(was, is);
 }
 
-/** `skipsLast`: a rollback leads to a spec from before the last update. */
-export function releaseAfter(after: Service, update: ServiceUpdate, skipsLast: boolean): Release | undefined {
-  const { before, given, deploymentID, isRestored, isAutomatic, isShoalClient, now } = update;
-  const [view, spec, last] = [wholeView(update.view), after.Spec!, before.Release ?? undefined];
-  if (!(deploymentID || last)) return undefined;
-  const [isSame, isRollback] = [onlyScalesOrRestarts(before, spec), given === undefined || isRestored];
-  const isOwn = Boolean(deploymentID || isAutomatic || isShoalClient);
-  if (!(isOwn || isSame || isRollback)) return undefined;
-  const continued = isRollback ? undefined : continuedRelease(after, update, isSame, skipsLast);
-  if (continued) return continued;
-
-  const Data = writableDataOf(view, spec);
-  const settled = settledRelease(view, after, Data || writableDataOf(view, before.Spec!));
-  if (!isOwn) return settled;
-  const DeploymentID = (!isRollback && replacesTasks(before, spec) && deploymentID) || '';
-  if (isJob(spec.Mode)) return { ...settled, DeploymentID, ...buildFields(spec) };
-  const { Order, FailureAction } = (given ?? spec).UpdateConfig ?? {};
-  const order = { ...settled, StartsFirst: settled.StopFirstCause === '' && Order !== 'stop-first' };
-  if (isRollback || (isSame && !skipsLast) || FailureAction === 'continue') return order;
-  const earlier = skipsLast ? last : undefined;
-  return {
-    ...order,
-    State: 'open',
-    DeploymentID: DeploymentID || (earlier?.DeploymentID ?? ''),
-    ...buildFields(spec),
-    FormerSpecVersion: before.SpecVersion - Number(skipsLast && !replacesTasks(before, spec)),
-    RollsBack: !FailureAction && !isAutomatic && (earlier?.RollsBack || hasWorked(view, before, now)),
-    Data,
-    MayHaveMigrated: skipsLast && mayHaveMigrated(before, view.tasksOfService(before.ID)),
-  };
+/** A route's new port may itself be at fault. */
+function keepsTasksAndRoutes(view: View, before: Service, after: Service): boolean {
+  const [was, is] = [before, after].map((service) => routedPortsOf(service, view.cluster()));
+  return !replacesTasks(before, after.Spec!) && isDeepStrictEqual(was, is);
 }
 
-/** The service's last release, if the update is no new one. */
-function continuedRelease(
-  after: Service,
-  update: ServiceUpdate,
-  isSame: boolean,
-  skipsLast: boolean,
-): Release | undefined {
-  const { before, deploymentID, isShoalClient } = update;
-  const last = before.Release;
-  // Scaling resumes a paused update, whichever client asks for it.
-  if (last?.State === 'failed' && isSame && skipsLast && !(deploymentID || isShoalClient))
-    return { ...last, State: 'open', Watch: undefined };
-  if (!last || !isReleaseUndecided(before)) return undefined;
-  if (isSame && !last.FormerSpec) return last;
-  return isSame || (!skipsLast && leavesWatchRunning(after, update))
-    ? { ...last, FormerSpec: withoutRelease(before, after.Spec!) }
-    : undefined;
+/** The other spec with the replicas and labels that `next` changes. Those stay if the release is undone: a label may protect a route. */
+function withSameChange(other: ServiceSpec | null | undefined, { Spec }: Service, next: ServiceSpec) {
+  if (!other) return undefined;
+  const isChanged = ([name]: [string, string]) => next.Labels[name] !== Spec!.Labels[name];
+  const labels = [
+    ...Object.entries(other.Labels).filter((one) => !isChanged(one)),
+    ...Object.entries(next.Labels).filter(isChanged),
+  ];
+  const Mode = isDeepStrictEqual(next.Mode, Spec!.Mode) ? other.Mode : next.Mode;
+  return { ...other, Mode, Labels: Object.fromEntries(labels) };
 }
 
-/** A first version that never worked is nothing to return to: its fix may only need another attempt. */
-function hasWorked(view: View, service: Service, now_ms: number): boolean {
-  const tasks = [...view.tasksOfService(service.ID)];
-  if (
-    tasks.length > 0 &&
-    !tasks.some(({ Status, IsSuspended }) => Status?.State === 'running' || (IsSuspended && Status?.RunningAt))
-  )
-    return false;
-  return judgeSpec({ view, service, now_ms }).state !== 'failed';
+/** For a job: whether it is not to run. Otherwise: whether its tasks wait for no job, as a restart of the version that serves must not. */
+function needsNoJobs(after: Service, { before, view, given, deploymentID, isRestored, runsJobs }: ServiceUpdate) {
+  if (isRestored || isUnscheduledJob(after.Spec!)) return Boolean(isRestored && !runsJobs);
+  if (given === undefined) return true;
+  const hasSkipped = before.Release?.SkipsJobs === true;
+  if (deploymentID) return hasSkipped && !replacesTasks(before, after.Spec!);
+  if (buildOf(after.Spec!) !== buildOf(before.Spec!)) return false;
+  if (hasSkipped || forceUpdateOf(after) === forceUpdateOf(before)) return hasSkipped;
+  const current = new CurrentTasks(view);
+  return [...view.tasksOfService(before.ID)].some((task) => task.Status?.RunningAt && current.has(before, task));
 }
 
-export const buildFields = (spec: ServiceSpec): Pick<Release, 'Build' | 'Image'> => ({
-  Build: buildOf(spec),
-  Image: normaliseImageName(spec.TaskTemplate!.ContainerSpec?.Image ?? ''),
-});
+/** The job with its new spec, but without the run that an update begins. */
+export function asSkippedJob(job: Service, before: Service | undefined): Service {
+  return { ...job, Release: { ...job.Release!, SkipsJobs: true }, JobStatus: before?.JobStatus ?? job.JobStatus };
+}
 
-/** Each service of a project has its own name for the image that it builds. */
-export function buildOf({ TaskTemplate }: ServiceSpec): string {
-  const { ImagePin: pin, ContainerSpec } = TaskTemplate!;
-  return pin?.Digest || pin?.Images[0]?.Key || (ContainerSpec?.Image ?? '').replace(/^.*@/, '');
+/** Docker stores its defaults for these keys. The next command would send them back, as if the owner had chosen them. */
+export function withUnsetUpdateKeys(service: Service, given: ServiceSpec): Service {
+  if (!service.Release) return service;
+  const Spec = { ...service.Spec! };
+  for (const key of ['UpdateConfig', 'RollbackConfig'] as const) {
+    const [stored, sent] = [Spec[key], given[key]];
+    if (stored && sent) Spec[key] = { ...stored, Order: sent.Order, FailureAction: sent.FailureAction };
+  }
+  return { ...service, Spec };
 }

@@ -5,7 +5,7 @@ import { specAfterRollback } from '../../model/labels/protections.js';
 import { openCanariesOf } from '../../model/service/canary-status.js';
 import { normaliseImageName } from '../../model/service/image-name.js';
 import { nextJobStatus } from '../../model/service/job-iterations.js';
-import { openReleaseOf } from '../../model/service/release.js';
+import { isSkippedJob } from '../../model/service/release-jobs.js';
 import { isJob, serviceMode } from '../../model/service/service-mode.js';
 import { withStoredDefaults } from '../../model/service/spec-defaults.js';
 import type { Service, ServiceInit, ServiceSpec } from '../../model/types.js';
@@ -13,20 +13,15 @@ import { validateServiceSpec } from '../../model/validate/service.js';
 import { validateTemplates } from '../../template/index.js';
 import { replacesTasks } from '../reconcile/updates/replaces-tasks.js';
 import { replacesFailedSpec } from './failed-update.js';
-import { releaseAfter, releaseOfNewService, skipsLastRelease, withUnsetUpdateKeys } from './release.js';
-import { withJobDecision } from './release-jobs.js';
+import { asSkippedJob, releaseAfter, releaseOfNewService, skipsLastRelease, withUnsetUpdateKeys } from './release.js';
 import type { ServiceUpdate, ServiceWrite } from './service-rules.js';
 
 /** A new service as it is to be stored. */
 export function createdService(given: ServiceInit, write: ServiceWrite): Service {
-  const created = complete('Service', { ...given, Release: undefined });
-  const Release = releaseOfNewService(created, write);
-  if (Release) created.Release = Release;
+  const created = complete('Service', { ...given, Release: undefined, OpenRelease: undefined });
   created.JobStatus = nextJobStatus(created.Spec, write.now);
-  return serviceRules.reduce(
-    (service, one) => one.created?.(service, write) ?? service,
-    withJobDecision(created, write),
-  );
+  const released = { ...created, ...releaseOfNewService(created, write) };
+  return serviceRules.reduce((service, one) => one.created?.(service, write) ?? service, released);
 }
 
 /** The service as it is to be stored after an update or a requested rollback. Throws if the spec is invalid, or a rule refuses it. */
@@ -34,7 +29,7 @@ export function updatedService(update: ServiceUpdate): Service {
   const { before, given, now, isAutomatic } = update;
   if (given === undefined) {
     const swapped = withFeatureRules(withSwappedSpecs(before, now), update);
-    return withJobDecision({ ...swapped, Release: releaseAfter(swapped, update, false) }, update);
+    return { ...swapped, ...releaseAfter(swapped, update) };
   }
   // A stored spec may not pass today's validation, and the leader has nobody to report that to.
   const spec = isAutomatic ? complete('ServiceSpec', given) : validatedSpec(before.Spec, given);
@@ -50,7 +45,7 @@ export function updatedService(update: ServiceUpdate): Service {
   });
   const service = withUnsetUpdateKeys(withRollback(updated, update), given);
   // No update would begin again for the tasks that are already starting, and nothing would judge them.
-  const goesOn = openReleaseOf(service) && before.UpdateStatus?.State === 'updating' && !replacesTasks(before, spec);
+  const goesOn = service.OpenRelease && before.UpdateStatus?.State === 'updating' && !replacesTasks(before, spec);
   return goesOn ? { ...service, UpdateStatus: before.UpdateStatus } : service;
 }
 
@@ -59,8 +54,9 @@ function withRollback(updated: Service, update: ServiceUpdate): Service {
   const skipsLast = skipsLastRelease(update, updated.Spec!) || replacesFailedSpec(update);
   const PreviousSpec = rollbackTarget(update.before, updated.Spec!, skipsLast);
   const service = withFeatureRules({ ...updated, PreviousSpec }, update);
-  const Release = releaseAfter(service, update, skipsLast);
-  return withJobDecision({ ...service, ...rollbackFields(update.before, service.PreviousSpec), Release }, update);
+  const after = { ...service, ...rollbackFields(update.before, service.PreviousSpec) };
+  const released = { ...after, ...releaseAfter(after, update) };
+  return isSkippedJob(released) ? asSkippedJob(released, update.before) : released;
 }
 
 /**
@@ -68,10 +64,10 @@ function withRollback(updated: Service, update: ServiceUpdate): Service {
  * the replicas change, which the rules decide, and has nodes keep an image, which a refused update must not.
  */
 export function rollbackAfterPinning(service: Service, update: ServiceUpdate): Partial<Service> {
-  const { PreviousSpec, PreviousRegistryAuth, Release } = withRollback(service, update);
+  const { PreviousSpec, PreviousRegistryAuth, Release, OpenRelease } = withRollback(service, update);
   // The status was kept while the image seemed the same.
   const hadGoneOn = service.UpdateStatus?.State === 'updating' && replacesTasks(update.before, service.Spec!);
-  return { PreviousSpec, PreviousRegistryAuth, Release, ...(hadGoneOn && { UpdateStatus: null }) };
+  return { PreviousSpec, PreviousRegistryAuth, Release, OpenRelease, ...(hadGoneOn && { UpdateStatus: null }) };
 }
 
 function withFeatureRules(after: Service, update: ServiceUpdate): Service {

@@ -1,29 +1,42 @@
-import { factsOf, hasReason } from '../../model/reasons/reasons.js';
-import { hasFailedRelease } from '../../model/service/release.js';
-import { scheduleOf } from '../../model/service/schedule.js';
-import { isJob } from '../../model/service/service-mode.js';
+import { featureLevelOf, newestLevel } from '../../model/feature-level.js';
+import { factsOf } from '../../model/reasons/reasons.js';
+import { hasNewTaskSpec, outcomeOf, runsToEnd } from '../../model/service/release.js';
 import type { ReleaseProgress } from '../../model/status/rollout.js';
 import { isTaskReady } from '../../model/task/readiness.js';
-import type { Service, Task } from '../../model/types.js';
+import type { Release, Service, Task } from '../../model/types.js';
 import { countOf, shortImage } from '../../model/wording.js';
 import type { JudgedService } from './judgement.js';
-import { verdictByOthers } from './release-verdicts.js';
 import { isTaskWanted, runsOnLiveNode, ServiceSlots } from './service-slots.js';
-import { culpritOf, judgeSpec } from './spec-outcome.js';
+import { judgeSpec } from './spec-outcome.js';
 
-/** `stack`: its services, if a command waits for them all. Those that no deployment has changed yet have no release. */
-export function judgeRelease(of: JudgedService, stack: readonly Service[] | undefined): ReleaseProgress | undefined {
-  const { service } = of;
-  const { Release, Spec } = service;
-  if (!(Release || stack)) return undefined;
-  const runsToEnd = isJob(Spec!.Mode) || scheduleOf(service) !== undefined;
-  const hasFailed = Release && hasFailedRelease(service);
+/** What a command that waits for the service shows of the release with that ID. Without one, the command judges the service by itself. */
+export function judgeRelease(of: JudgedService, id: string): ReleaseProgress {
+  const { view, service } = of;
+  const release = view.get('Release', id);
+  const entry = view.get('Deployment', id);
+  const isComing = service.OpenRelease?.ID === id || entry?.Outcome?.State === 'pending';
+  // No command waits for an idle service to be woken.
+  const isOverdue = release?.Phase === 'watching' && Date.parse(release.WatchedUntil) < of.now_ms;
   return {
-    IsStable: runsToEnd || judgeSpec(of).state === 'succeeded',
-    IsWatched: Release?.State === 'open',
-    IsFailing: Release?.State === 'failing' || verdictByOthers(of, stack ?? []) !== undefined,
-    Cause: hasFailed ? (hasReason(Release, 'task-failed') && culpritOf(of)) || Release.Message : undefined,
-    Outcome: runsToEnd ? [] : [describeRunning(new ServiceSlots(of)), ...adviseOnData(service)],
+    Phase: isOverdue
+      ? 'succeeded'
+      : (release?.Phase ?? (isComing && featureLevelOf(view.cluster()) === newestLevel ? 'rolling' : undefined)),
+    Deployment: entry?.Number,
+    IsStable: runsToEnd(service) || judgeSpec(of).state === 'succeeded',
+    IsWatched: service.OpenRelease?.ID === id && hasNewTaskSpec(service) && !runsToEnd(service),
+    ...(release?.Fault && faultOf(of, release)),
+    Outcome: runsToEnd(service) ? [] : [describeRunning(new ServiceSlots(of)), ...adviseOnData(service)],
+  };
+}
+
+function faultOf({ view, service }: JudgedService, release: Release): Partial<ReleaseProgress> {
+  const { ServiceID, Reasons, Message } = release.Fault!;
+  const task = ServiceID === service.ID ? view.get('Task', factsOf({ Reasons }, 'task-failed')?.task ?? '') : undefined;
+  return {
+    Cause: Message,
+    IsAtFault: ServiceID === service.ID,
+    Message: outcomeOf(release).Message,
+    FailedTask: task && { ID: task.ID, Slot: String(task.Slot || task.NodeID) },
   };
 }
 

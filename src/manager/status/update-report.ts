@@ -41,7 +41,8 @@ export function reportUpdate(slots: ServiceSlots): UpdateReport | undefined {
 
 function findCulprit({ view, service, tasks }: ServiceSlots, update: UpdateStatus): Task | undefined {
   const named = factsOf(update, 'task-failed')?.task;
-  if (named === undefined && reasonCodeOf(update) !== undefined) return undefined;
+  const isAskedFor = update.State === 'rollback_started' || update.State === 'rollback_completed';
+  if (named === undefined && (isAskedFor || reasonCodeOf(update) !== undefined)) return undefined;
   // Where the named one has left the history, another one of the same spec has failed for the same reason.
   const isSuspect = (task: Task) =>
     update.State.endsWith('paused')
@@ -99,7 +100,8 @@ export function rolledBackProblem(slots: ServiceSlots, update: UpdateReport | un
   const { service } = slots;
   if (update?.State !== 'rollback_started' && update?.State !== 'rollback_completed') return undefined;
   if ((reasonCodeOf(service.UpdateStatus) ?? 'stop-first') === 'stop-first') return undefined;
-  if (!slots.isWithin(update.StartedAt, rollbackShown_ms)) return undefined;
+  // Until its release has ended, the service may yet go forward again.
+  if (service.OpenRelease || !slots.isWithin(update.StartedAt, rollbackShown_ms)) return undefined;
   const { Details, advice, Facts } = explainStop(service, update);
   const name = service.Spec?.Name;
   const isOver = update.State === 'rollback_completed';
@@ -124,7 +126,7 @@ function explainStop({ UpdateStatus, CanaryStatus, Release }: Service, { State, 
   const facts = Object.entries((reason && factsOf(Status, reason)) ?? {}).map(
     ([name, value]) => `; ${name}: ${value || 'none'}`,
   );
-  const isVerdict = Release?.State === 'rolled-back' && !hasReason(UpdateStatus, 'task-failed');
+  const isVerdict = Release?.Message && !hasReason(UpdateStatus, 'task-failed');
   const stored = isVerdict
     ? `It was rolled back due to ${Release.Message}.`
     : `The new tasks failed${reason ? ` (${reason}${facts.join('')})` : ''}.`;

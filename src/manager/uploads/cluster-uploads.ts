@@ -228,7 +228,8 @@ export function usedUploads(view: View, which: 'current' | 'all'): Map<string, S
   for (const { ServiceLabels, Spec, Status } of view.list('Task'))
     if (!isFinal(Status?.State ?? '')) add({ Labels: ServiceLabels, TaskTemplate: Spec });
   if (which === 'current') return used;
-  for (const { PreviousSpec, Release } of view.list('Service')) [PreviousSpec, Release?.FormerSpec].forEach(add);
+  for (const { PreviousSpec, Release, OpenRelease } of view.list('Service'))
+    [PreviousSpec, OpenRelease?.OtherSpec ?? Release?.FormerSpec].forEach(add);
   for (const { Content } of [...view.list('Deployment')].reverse())
     for (const { Spec } of Content?.Services ?? []) add(Spec);
   for (const spec of trashedSpecs(view)) add(spec);

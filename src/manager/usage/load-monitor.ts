@@ -1,6 +1,5 @@
 import type { Runtime } from '../../model/runtime.js';
-import { isAttachedToHost } from '../../model/service/service-networks.js';
-import type { LoadReport, LoadRequest, Node, ServerWatch, Task } from '../../model/types.js';
+import type { LoadReport, LoadRequest, Node, Task } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import { containerOf, NodePolls, usageByTask } from './node-polls.js';
 import type { NodeLoadSource } from './node-usage-client.js';
@@ -85,11 +84,10 @@ export class LoadMonitor implements LoadSource {
     const nodes = [...view.list('Node')].filter(({ Status }) => Status?.State !== 'down');
     const tasksByNode = Map.groupBy(tasks, ({ NodeID }) => NodeID);
     const pollsAll = wanting('traffic').length > 0;
-    const watches = serverWatchesByNode(view, wanting('servers'), wanting('outages'));
-    const polled = nodes.filter(({ ID }) => pollsAll || tasksByNode.has(ID) || watches.has(ID));
+    const polled = nodes.filter(({ ID }) => pollsAll || tasksByNode.has(ID));
     // All that a node counts until it is polled again would pass for new traffic.
     for (const { measurement } of pollsAll ? [] : this.services.values())
-      measurement.prune((kind, id) => kind === 'Task' || tasksByNode.has(id) || watches.has(id));
+      measurement.prune((kind, id) => kind === 'Task' || tasksByNode.has(id));
     this.nodeIDs = nodes.map(({ ID }) => ID);
     this.polledCount = polled.length;
     this.nodes.keepOnly(polled);
@@ -97,7 +95,7 @@ export class LoadMonitor implements LoadSource {
     const pollBatch = (from: number) => {
       for (const node of polled.slice(from, from + batchSize)) {
         const own = tasksByNode.get(node.ID) ?? [];
-        const asked = { ...request, Containers: own.map(containerOf), ServerWatches: watches.get(node.ID) ?? [] };
+        const asked = { ...request, Containers: own.map(containerOf) };
         void this.nodes.ask(node, async (source) => this.record(node.ID, request, own, await source.readLoad(asked)));
       }
       this.cancelNext =
@@ -136,34 +134,9 @@ export class LoadMonitor implements LoadSource {
         usage: new Map(measured.map(({ ID }) => [ID, usage.get(ID)!])),
         hasOpenConnections: request.OpenConnectionsOf.includes(id),
         isAwaited: report.AwaitedServiceIDs.includes(id),
-        hasServerOutage: report.ServerOutagesOf.includes(id),
       });
     }
   }
 }
 
 /** What to ask the nodes that run these services, or have run them, about the servers that they use. */
-function serverWatchesByNode(
-  view: View,
-  serviceIDs: readonly string[],
-  failingIDs: readonly string[],
-): Map<string, ServerWatch[]> {
-  const byNode = new Map<string, ServerWatch[]>();
-  for (const { ID, Spec, Endpoint } of serviceIDs.flatMap((id) => view.get('Service', id) ?? [])) {
-    // Its sockets are those of the whole machine.
-    if (isAttachedToHost(Spec)) continue;
-    for (const [nodeID, tasks] of Map.groupBy(view.tasksOfService(ID), ({ NodeID }) => NodeID)) {
-      const running = tasks.filter(({ Status }) => Status?.State === 'running');
-      // The replicas of one release use the same servers.
-      const read = [...new Map(running.map((task) => [task.SpecVersion, task])).values()];
-      byNode.getOrInsert(nodeID, []).push({
-        ServiceID: ID,
-        Containers: read.map(containerOf),
-        Subnets: read.flatMap((task) => task.NetworksAttachments.flatMap(({ Addresses }) => Addresses)),
-        PublishedPorts: Endpoint?.Ports.map(({ PublishedPort }) => PublishedPort) ?? [],
-        IsFailing: failingIDs.includes(ID),
-      });
-    }
-  }
-  return byNode;
-}

@@ -6,11 +6,8 @@ export interface LoadSource {
   of(serviceID: string, extras?: readonly LoadExtra[]): ServiceLoad;
 }
 
-/**
- * What is measured only on request: CPU time and memory; requests, which any node may forward; open connections; waiting clients, more often than the rest;
- * the servers outside the cluster that tasks connect to; and whether those are down.
- */
-export type LoadExtra = 'usage' | 'traffic' | 'connections' | 'waiting' | 'servers' | 'outages';
+/** What is measured only on request: CPU time and memory; requests, which any node may forward; open connections; and waiting clients, more often than the rest. */
+export type LoadExtra = 'usage' | 'traffic' | 'connections' | 'waiting';
 
 /** Rates are averages over this time. */
 export const rateWindow_ms = 10_000;
@@ -32,8 +29,6 @@ export interface ServiceLoad {
   openConnections: number | undefined;
   /** Whether clients wait for a task to start. */
   isAwaited: boolean;
-  /** Whether a server outside the cluster that its tasks have used is down or recovering. */
-  hasServerOutage: boolean;
   /** Ids of nodes that are not down and have no current figures: there may be more traffic than is known. */
   silentNodes: readonly string[];
 }
@@ -59,6 +54,5 @@ export const noLoad: ServiceLoad = {
   requestsPerSecond: 0,
   openConnections: undefined,
   isAwaited: false,
-  hasServerOutage: false,
   silentNodes: [],
 };

@@ -14,7 +14,6 @@ export interface LoadSample {
   latest?: readonly TaskTraffic[] | undefined;
   hasOpenConnections: boolean;
   isAwaited: boolean;
-  hasServerOutage?: boolean;
 }
 
 /** With the requests of all tasks since the node's first sample. */
@@ -85,7 +84,6 @@ export class ServiceMeasurement {
       const [first, last] = [samples[0], samples.at(-1)];
       const isCurrent = first !== undefined && last !== undefined && last.receivedAt_ms >= since_ms;
       if (isCurrent && last.isAwaited) load.isAwaited = true;
-      if (isCurrent && last.hasServerOutage) load.hasServerOutage = true;
       if (isCurrent && samples.some((one) => one.hasUncountedRequests)) connectionsOnlyNodes.push(nodeID);
       if (!isCurrent || last.time_s - first.time_s < span_s_min) {
         silentNodes.push(nodeID);

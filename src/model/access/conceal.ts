@@ -106,6 +106,7 @@ export function concealService(service: Service): Service {
     Spec: concealServiceSpec(service.Spec),
     PreviousSpec: concealServiceSpec(service.PreviousSpec),
     ...(service.Release && { Release: { ...service.Release, FormerSpec: undefined } }),
+    ...(service.OpenRelease && { OpenRelease: { ...service.OpenRelease, OtherSpec: undefined } }),
   };
 }
 

@@ -194,8 +194,10 @@ export interface ReasonFacts {
   'release-job-failed': 'service';
   /** The release kept failing a clearly larger share of its requests than the release before it. */
   'release-requests-failed': never;
-  /** This service, which the same deployment gave the same image, was rolled back. */
-  'same-build': 'service';
+  /** This service of the same release has failed. */
+  'same-release': 'service';
+  /** The release waits for a run of this job that an earlier one has begun. */
+  'earlier-job': 'service';
   /** The failed release was not rolled back, because it has run on the data at this path and may have migrated it. */
   'data-may-be-migrated': 'path';
   /** A user paused the update or rollback. */

@@ -12,7 +12,9 @@ export function asBackgroundWrite(service: Service, At: string): Service {
 export function asPlannedWrite(before: Service, after: Service, At: string): Service {
   const changed = (Object.keys(after) as (keyof Service)[]).filter((field) => after[field] !== before[field]);
   const isProgress =
-    changed.every((field) => ['Endpoint', 'UpdateStatus', 'StartedSpecVersion', 'CanaryStatus'].includes(field)) &&
+    changed.every((field) =>
+      ['Endpoint', 'UpdateStatus', 'StartedSpecVersion', 'JobRuns', 'CanaryStatus'].includes(field),
+    ) &&
     !(before.CanaryStatus?.State !== 'failed' && after.CanaryStatus?.State === 'failed') &&
     !(changed.includes('UpdateStatus') && after.UpdateStatus?.State.endsWith('paused'));
   return isProgress ? asBackgroundWrite(after, At) : { ...after, BackgroundWrites: null };

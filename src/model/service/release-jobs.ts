@@ -22,8 +22,7 @@ export function restartConditionOf(service: Released): string {
 export const isNeverRestarted = (service: Released): boolean => restartConditionOf(service) === 'none';
 
 /** An old migration does not undo a newer one, and may refuse its schema. */
-export const skipsJobs = ({ Release }: Released): boolean =>
-  Release?.SkipsJobs === true || Release?.State === 'rolled-back';
+export const skipsJobs = ({ Release }: Released): boolean => Release?.SkipsJobs === true;
 
 /** Whether a rollback, or the deployment of an earlier file, has restored the job without running it. Its tasks are those of the release that was undone. */
 export const isSkippedJob = (service: Released): boolean => skipsJobs(service) && isReleaseJob(service);

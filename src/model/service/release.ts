@@ -1,44 +1,54 @@
 import { isOneOf } from '../collections.js';
-import { type Explanation, hasReason } from '../reasons/reasons.js';
+import { hasReason } from '../reasons/reasons.js';
+import { awaitsPorts } from '../task/readiness.js';
 import { isLaterState } from '../task/task-states.js';
-import type { Release, ReleaseDefaults, Service, Task } from '../types.js';
+import type { DeploymentOutcome, Release, ReleaseDefaults, Service, ServiceSpec, Task } from '../types.js';
+import { optionLabel } from './container-options/container-options.js';
+import { httpCheckKey } from './container-options/http-check.js';
 import { monitor_ms_default } from './policy-defaults.js';
+import { scheduleOf } from './schedule.js';
 import { isJob } from './service-mode.js';
 
-// What follows from Service.Release. A service without it is updated as in Docker Swarm.
+// What follows from a release for its services. See docs/decisions/0118-releases-are-objects.md.
 
-/** A routed task has passed its probe, and the watch notices later failures. */
-const routedMonitor_ms = 1_500;
+/** How long a task must run that offers no evidence that it works. */
+const withoutEvidence_ms = 2_000;
 
-/** The release that is being rolled out or watched. */
-export const openReleaseOf = ({ Release }: Pick<Service, 'Release'>): Release | undefined =>
-  Release?.State === 'open' ? Release : undefined;
-
-/** Whether the release has not passed yet, and nothing was done about a failure. */
-export const isReleaseUndecided = ({ Release }: Pick<Service, 'Release'>): boolean =>
-  Release?.State === 'open' || Release?.State === 'failing';
-
-export const hasFailedRelease = (service: Service | undefined): boolean =>
-  isOneOf(service?.Release?.State, ['rolled-back', 'failed']);
-
-/** Whether one deployment gave both the same image. The service that builds an image has its ID, and those that reuse it have only its name. */
-export function runSameBuild({ Release: a }: Service, { Release: b }: Service): boolean {
-  if (!a || !b || a.DeploymentID !== b.DeploymentID) return false;
-  return a.Build === b.Build || a.Image.startsWith(`${b.Image}@`) || b.Image.startsWith(`${a.Image}@`);
-}
+/** Whether the service has the spec from before its release. */
+export const hasGoneBack = ({ OpenRelease }: Service): boolean => isOneOf(OpenRelease?.Step, ['compared', 'undone']);
 
 /** False for a release that changes only what running tasks take over, such as a route. */
-export const hasNewTaskSpec = ({ Release, SpecVersion }: Service): boolean =>
-  SpecVersion > (Release?.FormerSpecVersion ?? Number.POSITIVE_INFINITY);
+export const hasNewTaskSpec = ({ OpenRelease, SpecVersion }: Service): boolean =>
+  SpecVersion > (OpenRelease?.FormerSpecVersion ?? Number.POSITIVE_INFINITY);
 
-export const isReleaseTask = ({ Release }: Service, task: Task): boolean =>
-  task.SpecVersion > (Release?.FormerSpecVersion ?? Number.POSITIVE_INFINITY);
+export const isReleaseTask = ({ OpenRelease }: Service, task: Task): boolean =>
+  task.SpecVersion > (OpenRelease?.FormerSpecVersion ?? Number.POSITIVE_INFINITY);
 
-/** The service with a verdict against its release. The next plan rolls it back, or pauses its update. */
-export function withFailedRelease(service: Service, { text, reasons }: Explanation): Service {
-  const { FormerSpec, ...last } = service.Release!;
-  const Release = { ...last, State: 'failing' as const, Message: text, Reasons: [...reasons] };
-  return { ...service, PreviousSpec: FormerSpec ?? service.PreviousSpec, Release, BackgroundWrites: null };
+export const runsToEnd = (service: Service): boolean => isJob(service.Spec!.Mode) || scheduleOf(service) !== undefined;
+
+/** A stated monitoring period replaces the watch. */
+export function isWatched(service: Service): boolean {
+  const { Monitor, FailureAction } = service.Spec!.UpdateConfig ?? {};
+  return !runsToEnd(service) && !Monitor && FailureAction !== 'continue';
+}
+
+/** Both specs that a rollback may lead to, with a change that is to outlast it. */
+export function withFormerSpecs(
+  { PreviousSpec, OpenRelease }: Service,
+  change: (spec: ServiceSpec) => ServiceSpec,
+): Pick<Service, 'PreviousSpec' | 'OpenRelease'> {
+  return {
+    PreviousSpec: PreviousSpec && change(PreviousSpec),
+    OpenRelease: OpenRelease?.OtherSpec ? { ...OpenRelease, OtherSpec: change(OpenRelease.OtherSpec) } : OpenRelease,
+  };
+}
+
+/** What the history shows of a release. */
+export function outcomeOf({ Phase, WatchedUntil, Fault, Remark }: Release): DeploymentOutcome {
+  if (Phase === 'rolled-back') return { State: 'failed', Message: `rolled back: ${Fault?.Message}` };
+  if (Phase === 'failed') return { State: 'failed', Message: `${Fault?.Message}${Remark && `. ${Remark}`}` };
+  if (Phase === 'superseded') return { State: Fault ? 'failed' : 'superseded', Message: Fault?.Message ?? '' };
+  return { State: WatchedUntil ? 'succeeded' : 'pending', Message: '' };
 }
 
 /** For display. The plan of a deployment also knows the data and the history of the service. */
@@ -51,25 +61,26 @@ export function releaseDefaultsOf({ Release, Spec }: Service): ReleaseDefaults |
   };
 }
 
-/** How long an update watches a new task, unless the service says so. */
+/** Within this time the end of a new task fails its update, unless the service says otherwise. */
 export const defaultMonitor_ms = ({ Release }: Pick<Service, 'Release'>): number =>
-  Release?.StartsFirst ? routedMonitor_ms : monitor_ms_default;
+  Release ? withoutEvidence_ms : monitor_ms_default;
+
+/** Whether a release need not wait for the running task any longer: it has passed its probe or health check, or listens. */
+export function hasEvidence({ Release, Spec: wanted }: Service, task: Task): boolean {
+  if (!Release || wanted!.UpdateConfig?.Monitor || awaitsPorts(task)) return false;
+  const { Healthcheck, OptionLabels = {} } = task.Spec?.ContainerSpec ?? {};
+  const { Ports = [], Probe } = task.Status?.Listening ?? {};
+  if (task.Probe?.Requests.length) return Boolean(Probe?.Results.length);
+  return Ports.length > 0 || /^CMD/.test(Healthcheck?.Test[0] ?? '') || optionLabel(httpCheckKey) in OptionLabels;
+}
 
 /** For a node to compare the files of a task. */
 export const dataScan_ms_max = 15_000;
 /** Includes the import of the helper image, which a node's first check needs. */
 export const dataCheck_ms_max = 60_000;
 
-/** Whether the release may have changed the service's data, which an older program may no longer be able to read. */
-export function mayHaveMigrated(service: Service, tasks: Iterable<Task>): boolean {
-  if (!service.Release?.Data) return false;
-  return (
-    service.Release.MayHaveMigrated || [...tasks].some((task) => isReleaseTask(service, task) && mayHaveWritten(task))
-  );
-}
-
-/** A task that was told to start may be running before its node says so. */
-function mayHaveWritten({ NodeID, DesiredState, Status }: Task): boolean {
+/** Unless its node has found its data unchanged. A task that was told to start may be running before its node says so. */
+export function mayHaveWritten({ NodeID, DesiredState, Status }: Task): boolean {
   if (NodeID === '' || Status?.IsDataUnchanged) return false;
   if (Status?.RunningAt || Status?.LocalRestarts) return true;
   if (Status?.State === 'rejected' || hasReason(Status, 'start-failed')) return false;

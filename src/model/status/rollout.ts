@@ -54,19 +54,26 @@ export interface Rollout {
   Note?: { Subject?: string; Message: string; AwaitsUser?: boolean };
   /** The runs of a scheduled service, oldest first. */
   Runs?: readonly ApiType<model.ScheduledRun>[] | undefined;
-  /** Present for a release, and for the services of a stack: a command that leaves the service unfinished has then failed. */
+  /** Present for a project's service, and for all services of a stack: a command that leaves the service unfinished has then failed. */
   Release?: ReleaseProgress | undefined;
 }
 
 export interface ReleaseProgress {
+  /** Absent if no release decides the outcome. */
+  Phase?: model.ReleasePhase | undefined;
+  /** Its number in the stack's history. */
+  Deployment?: number | undefined;
   /** All tasks have run for the monitoring period. */
   IsStable: boolean;
-  /** The leader still acts on a failure of the release. */
+  /** The leader still acts on a failure of the service. */
   IsWatched: boolean;
-  /** The release has failed, and is about to be rolled back or paused. */
-  IsFailing: boolean;
-  /** Why the release was rolled back or paused. */
+  /** Why the release looks bad. */
   Cause?: string | undefined;
+  /** The same, with what has come of it. */
+  Message?: string | undefined;
+  /** If the service is at fault: the task whose log has details. */
+  IsAtFault?: boolean;
+  FailedTask?: { ID: string; Slot: string } | undefined;
   /** Sentences for a command that fails: which versions run, and what is left to the owner. */
   Outcome: readonly string[];
 }
@@ -184,7 +191,14 @@ function currentTasks(tasks: readonly Task[], isGlobal: boolean): Task[] {
 function findWaiting({ Spec }: Service, tasks: readonly Task[]): Rollout['Waiting'] {
   const { Status: pending } = tasks.find(({ Status }) => Status?.State === 'pending' && Status.Err) ?? {};
   if (pending) {
-    const isOnItsWay = hasReason(pending, 'dependency', 'dependency-missing', 'namespaces', 'volume-node');
+    const isOnItsWay = hasReason(
+      pending,
+      'dependency',
+      'dependency-missing',
+      'earlier-job',
+      'namespaces',
+      'volume-node',
+    );
     return { For: isOnItsWay ? 'other' : 'node', Message: pending.Err ?? '' };
   }
   const nodes = Spec?.Mode?.GlobalJob ? nodesLeftOfRun(tasks) : [];
@@ -195,3 +209,6 @@ function findWaiting({ Spec }: Service, tasks: readonly Task[]): Rollout['Waitin
       : `waits for node ${nodes[0]}, which is down or not accepting tasks`;
   return { For: 'own-node', Message };
 }
+
+export const unknownReason =
+  'a task keeps failing, and the cluster keeps no failed tasks: to see why, shoal swarm update --task-history-limit 5';

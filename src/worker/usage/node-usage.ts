@@ -16,9 +16,7 @@ import type {
 } from '../../model/types.js';
 import type { NodeTraffic } from '../../network/traffic/node-traffic.js';
 import { unaryHandler } from '../../security/grpc-calls.js';
-import { MachinePortProbe } from '../readiness/machine-port-probe.js';
 import { type TaskUsage, usageOfContainer } from './cgroup-usage.js';
-import { ExternalServers } from './external-servers.js';
 
 const ticksPerSecond = 100; // USER_HZ, the same on all architectures that Node.js runs on
 
@@ -67,7 +65,6 @@ export function nodeUsageHandlers({
   usageFromEngine = async () => undefined,
   clock,
 }: NodeUsageOptions) {
-  const servers = new ExternalServers(new MachinePortProbe(clock), clock);
   const readOne = async (container: UsageContainer): Promise<ContainerUsage[]> => {
     const usage = await usageOfContainer(container, usageFromEngine);
     return usage ? [{ ID: container.ID, CPUSeconds: usage.cpu_seconds, MemoryBytes: usage.memory_bytes }] : [];
@@ -95,7 +92,6 @@ export function nodeUsageHandlers({
       Containers: await read(request.Containers),
       Time: clock.monotonic() / 1000,
       MarksConnectionsOnly: true, // only managers of the previous release read it
-      ServerOutagesOf: servers.watch(request.ServerWatches),
       ...(await traffic.read(request)),
     })),
   };

@@ -91,17 +91,18 @@ export class CheckedDeployer {
 /** The watch of an earlier release is periodic, and stores its progress whenever time passes. */
 function isOfReleaseWatch({ origin, changes }: Commit): boolean {
   const apartFromRelease = (one: unknown) => {
-    const { Release, BackgroundWrites, Version, UpdatedAt, ...rest } = one as Service;
+    const { Release, OpenRelease, BackgroundWrites, Version, UpdatedAt, ...rest } = one as Service;
     return rest;
   };
   return (
     origin === 'reconcile' &&
     changes.every(
       ({ kind, before, after }) =>
-        kind === 'Service' &&
-        (before as Service | undefined)?.Release?.State === 'open' &&
-        after !== undefined &&
-        isDeepStrictEqual(apartFromRelease(before), apartFromRelease(after)),
+        kind === 'Release' ||
+        (before !== undefined &&
+          after !== undefined &&
+          (kind === 'Deployment' ||
+            (kind === 'Service' && isDeepStrictEqual(apartFromRelease(before), apartFromRelease(after))))),
     )
   );
 }

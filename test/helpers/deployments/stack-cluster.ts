@@ -154,9 +154,18 @@ export class StackCluster {
 
   /** Until nothing is left to do but what is due at planned times, or follows from the load. A scheduled run goes on meanwhile. */
   settle(): void {
+    let stepsOfReleases = 0;
     for (let round = 0; round < rounds_max; round++) {
       const hasPlanned = this.#plan(false);
       if (this.#work(false) || hasPlanned) continue;
+      // Long enough for evidence, and too short for a verdict on tasks without a node.
+      const isUndecided = [...this.store.list('Release')].some(({ Phase }) =>
+        /rolling|comparing|reverting/.test(Phase),
+      );
+      if (isUndecided && stepsOfReleases++ < 6) {
+        this.clock.skip(500);
+        continue;
+      }
       const isObserving = this.services().some(({ CanaryStatus }) => CanaryStatus?.State === 'observing');
       const wakeAt = this.#schedule.nextWakeAt({ withPeriodic: false }) ?? Number.POSITIVE_INFINITY;
       const wait_ms = isObserving ? 1_000 : wakeAt - this.clock.now();

@@ -11,6 +11,8 @@ export interface Program {
   /** The share of requests that fail, by the task's age in seconds. */
   errors?: (age_s: number) => number;
   exitsAfter_s?: number;
+  /** Whether its tasks exit now. */
+  exits?: () => boolean;
   exitState?: 'complete' | 'failed';
 }
 
@@ -20,8 +22,6 @@ export class VisitedCluster extends ReleasingCluster {
   /** All requests fail, whatever the build. */
   isDatabaseDown = false;
   silentNodes: string[] = [];
-  /** What nodes report of servers outside the cluster. */
-  hasServerOutage = false;
   readonly #programs = new Map<string, Program>();
   readonly #totals = new Map<string, RequestCounts>();
   readonly #random: Random;
@@ -34,10 +34,20 @@ export class VisitedCluster extends ReleasingCluster {
 
   stored = (name = 'web'): Service => this.store.byName('Service', `shop_${name}`)!;
 
-  /** Such as `2 open`. */
+  /** The service's last release. */
+  releaseOf = (name = 'web') => this.store.get('Release', this.stored(name).Release!.DeploymentID);
+
+  /** Such as `2 watching`. */
   get state(): string {
-    return `${this.buildOf(this.stored().Spec)} ${this.stored().Release?.State}`;
+    return `${this.buildOf(this.stored().Spec)} ${this.releaseOf()?.Phase}`;
   }
+
+  get isDecided(): boolean {
+    return /succeeded|rolled-back|failed|superseded/.test(this.state);
+  }
+
+  /** The builds of the tasks that run. */
+  builds = (name = 'web'): string[] => this.running(name).map(({ Spec }) => this.buildOf({ TaskTemplate: Spec }));
 
   running(name = 'web'): Task[] {
     return [...this.store.tasksOfService(this.stored(name).ID)].filter(
@@ -95,7 +105,8 @@ export class VisitedCluster extends ReleasingCluster {
       const Failed = Array.from({ length: Requests }).filter(() => chance() < errors).length;
       const { requests = 0, failed = 0 } = this.#totals.get(task.ID) ?? {};
       this.#totals.set(task.ID, { requests: requests + Requests, failed: failed + Failed });
-      if (age_s >= (program.exitsAfter_s ?? Infinity)) this.end(task, { State: program.exitState ?? 'failed' });
+      if (age_s >= (program.exitsAfter_s ?? Infinity) || program.exits?.())
+        this.end(task, { State: program.exitState ?? 'failed' });
       return { ServiceID: task.ServiceID, TaskID: task.ID, Requests, Failed, OpenConnections: 0 };
     });
     this.#latest.add(traffic, this.clock.now());
@@ -104,7 +115,6 @@ export class VisitedCluster extends ReleasingCluster {
       tasks: new Map(this.#totals),
       latest: this.#latest.list(),
       silentNodes: this.silentNodes,
-      hasServerOutage: this.hasServerOutage,
     };
   }
 }

@@ -1,3 +1,4 @@
+import { createReleaseController } from '../../../src/features/releases/controller.js';
 import { scheduledRunsController } from '../../../src/features/schedules/controller.js';
 import { scheduleRules, statusOfNewJob } from '../../../src/features/schedules/service-writes.js';
 import { observedRun } from '../../../src/manager/reconcile/slots/observed-run.js';
@@ -8,8 +9,10 @@ import { withStoredDefaults } from '../../../src/model/service/spec-defaults.js'
 import type { ScheduledRun, ServiceSpecInit, Task, TaskState } from '../../../src/model/types.js';
 import { ReconcileHarness } from './reconcile-harness.js';
 
-/** With the controller that starts runs, and services as the API stores them. */
+/** With the controllers of runs and releases, and services as the API stores them. */
 export class ScheduledHarness extends ReconcileHarness {
+  readonly #releases = createReleaseController({ raftStatus: () => undefined })!;
+
   declare(name: string, labels: Record<string, string>, spec: ServiceSpecInit = {}): void {
     const given = { TaskTemplate: { ContainerSpec: { Image: 'job:1' } }, ...spec, Name: name, Labels: labels };
     const Spec = withStoredDefaults(complete('ServiceSpec', given));
@@ -33,10 +36,13 @@ export class ScheduledHarness extends ReconcileHarness {
     const until = this.now + milliseconds;
     for (;;) {
       this.settleNow();
-      const { transactions, wakeAt } = scheduledRunsController().plan(this.store, this.now, this.random);
-      for (const transaction of transactions) this.apply(transaction);
-      if (transactions.length > 0) continue;
-      const next = Math.min(until, ...[wakeAt, this.reconcile().wakeAt].flatMap((time) => time ?? []));
+      const plans = [scheduledRunsController(), this.#releases].map((controller) => {
+        const plan = controller.plan(this.store, this.now, this.random);
+        for (const transaction of plan.transactions) this.apply(transaction);
+        return plan;
+      });
+      if (plans.some(({ transactions }) => transactions.length > 0)) continue;
+      const next = Math.min(until, ...[...plans, this.reconcile()].flatMap(({ wakeAt }) => wakeAt ?? []));
       if (this.now >= until) return;
       this.now = Math.max(next, this.now + 1);
     }

@@ -285,7 +285,8 @@ describe('a deployment and its dry run', () => {
     cluster.imageOf = ({ Slot }) => `linux/amd64 ${Slot}`;
     assert.equal(await deployAndSettle(web(2)), 'paused');
     assert.equal(await deployAndSettle(web(2)), 'paused');
-    const { code, err } = await stack('deploy', '--resolve-image=never');
+    const line = ['stack', 'deploy', '-c', deployer.file, '--resolve-image=never', 'shop'];
+    const { code, err } = await cli(cluster, line, { folder: cluster.api.folder, onSleep: () => cluster.pass(1) });
     assert.equal(code, 1);
     assert.match(err, /different images named web:2/);
     cluster.imageOf = () => 'linux/amd64 1';

@@ -95,7 +95,7 @@ describe('the migration of HTTP routes', () => {
 
     it('labels every spec that a rollback can restore', () => {
       routed('shop_web', { [stackLabel]: 'shop' });
-      const Deployment = newEntry(world.store, 'shop', world.random, { Content: contentOf(world.store, 'shop') });
+      const Deployment = newEntry(world.store, 'shop', 'first', { Content: contentOf(world.store, 'shop') });
       world.commit([{ Action: 'create', Deployment }]);
       world.setImage('shop_web', 'web:2');
       world.settle();

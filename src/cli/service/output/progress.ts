@@ -7,7 +7,7 @@ import { createProgressLines, type ProgressLines, silentLines } from '../../base
 import { oneLine } from '../../base/output/table.js';
 import { progressLines, type SlotPositions } from './convergence.js';
 import { ProblemPrinter } from './problem-printer.js';
-import { outcomeLines, watchLine } from './release-lines.js';
+import { isUndecided, outcomeLines, watchLine } from './release-lines.js';
 import { getRollouts, nodeWait_ms } from './rollouts.js';
 
 const poll_ms = 200;
@@ -44,6 +44,8 @@ class ConvergenceWatcher {
   #awaitsNodesSince_ms: number | undefined;
   #rollback = false;
   #sawUpdate = false;
+  /** From then on only its phase counts. */
+  #sawRelease = false;
   /** Of a service with a schedule. */
   #sawRun = false;
   #message = '';
@@ -76,13 +78,17 @@ class ConvergenceWatcher {
       problems.record(rollout, this.lines);
       const { Mode, IsReached, MonitorMilliseconds: monitor_ms, FinalFailure, Waiting, Release } = rollout;
       const isJob = Mode.endsWith('job');
+      this.#sawRelease ||= isUndecided(Release);
+      if (this.#sawRelease && Release?.Phase) {
+        if (await this.#followRelease(rollout)) continue;
+        return;
+      }
       const isUpdated = this.isUpdateFinished(rollout);
-      if (FinalFailure && !Release?.IsFailing)
-        throw new CliError(`${isJob ? 'job' : 'service'} failed: ${FinalFailure.Message}`);
-      if (isUpdated && !Release?.IsFailing && !(Release && Waiting?.For === 'other')) return;
+      if (FinalFailure) throw new CliError(`${isJob ? 'job' : 'service'} failed: ${FinalFailure.Message}`);
+      if (isUpdated && !(Release && Waiting?.For === 'other')) return;
       const now_ms = this.context.clock.monotonic();
-      // Of a global service only the tasks that are updated already are counted. A release may fail until its update has completed.
-      const isHalfway = ((Mode === 'global' || Release) && rollout.Update?.State === 'updating') || Release?.IsFailing;
+      // Of a global service only the tasks that are updated already are counted.
+      const isHalfway = (Mode === 'global' || Release) && rollout.Update?.State === 'updating';
       if (this.#convergedAt_ms !== undefined && now_ms - this.#convergedAt_ms >= monitor_ms && !isHalfway) {
         this.failIfRolledBack();
         this.lines.show({ id: 'verify', text: `Service ${this.id} converged` });
@@ -104,6 +110,19 @@ class ConvergenceWatcher {
         return;
       }
     }
+  }
+
+  /** Returns whether to go on waiting. Throws if the release has failed. */
+  async #followRelease(rollout: Rollout): Promise<boolean> {
+    const { Phase, Message } = rollout.Release!;
+    if (Phase === 'rolled-back') throw new CliError(`service ${oneLine(Message ?? '')}`);
+    if (Phase === 'failed') throw new CliError(`service update failed: ${oneLine(Message ?? '')}`);
+    for (const line of progressLines(rollout, this.#slots, rollout.Update?.State === 'rollback_started'))
+      this.lines.show(line);
+    if (!isUndecided(rollout.Release) || rollout.Note?.AwaitsUser) return false;
+    await this.context.sleep(poll_ms, this.interrupted);
+    if (this.interrupted.aborted) this.reportBackground();
+    return !this.interrupted.aborted;
   }
 
   private fetchRollout(): Promise<Rollout> {
@@ -137,12 +156,11 @@ class ConvergenceWatcher {
 
   private failIfRolledBack(): void {
     if (!this.#rollback || this.change.isRollback) return;
-    const cause = oneLine(this.#latest[0]?.Release?.Cause ?? '');
-    throw new CliError(`service rolled back: ${cause || this.#rollbackCause || this.#message}`);
+    throw new CliError(`service rolled back: ${this.#rollbackCause || this.#message}`);
   }
 
   /** Whether the current update is finished. */
-  private isUpdateFinished({ Update: status, Release }: Rollout): boolean {
+  private isUpdateFinished({ Update: status }: Rollout): boolean {
     switch (status?.State) {
       case 'updating':
         this.#rollback = false;
@@ -154,8 +172,7 @@ class ConvergenceWatcher {
       case 'paused':
         throw new CliError(`service update paused: ${status.Message ?? ''}`);
       case 'rollback_started':
-        if (!this.#rollback && status.Message && !Release?.Cause)
-          this.lines.show({ id: 'rollback', text: status.Message });
+        if (!this.#rollback && status.Message) this.lines.show({ id: 'rollback', text: status.Message });
         this.#rollback = true;
         this.#rollbackCause = status.Message ?? '';
         return false;

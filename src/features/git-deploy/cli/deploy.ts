@@ -11,7 +11,7 @@ import type { ApiType } from '../../../model/encoding/api-type.js';
 import { decodeText } from '../../../model/text-files.js';
 import type { GitRequest, GitResult, GitStatus } from '../../../model/types.js';
 import { getStackRoutes } from '../../https/cli/sites.js';
-import { detachFlag, noProgressFlag, timeoutFlag, waitForSteps } from '../../stacks/cli/apply/follow.js';
+import { detachFlag, noProgressFlag, timeoutFlag, waitForSteps, waitWatchFlag } from '../../stacks/cli/apply/follow.js';
 import { stackEndpoint } from '../../stacks/cli/apply/send.js';
 import { getStackServices } from '../../stacks/cli/apply/stack-objects.js';
 import { buildFlag, pruneFlag, runJobsFlag, stackDeploy } from '../../stacks/cli/deploy.js';
@@ -53,7 +53,16 @@ const resetHostKeyFlag = booleanFlag(
 );
 
 const gitOnlyFlags = [allowBuildsFlag, credentialsFlag, roleFlag, watchFlag];
-const runFlags = [buildFlag, detachFlag, newReadingFlag, noProgressFlag, runJobsFlag, stackAuthFlag, timeoutFlag];
+const runFlags = [
+  buildFlag,
+  detachFlag,
+  newReadingFlag,
+  noProgressFlag,
+  runJobsFlag,
+  stackAuthFlag,
+  timeoutFlag,
+  waitWatchFlag,
+];
 
 export const stackDeployWithGit: CommandSpec = {
   ...stackDeploy,

@@ -34,7 +34,7 @@ export function advanceFeed(
   const written = [...view.list('Deployment')]
     .filter((entry) => entry.Version!.Index > feed.Index && hasOutcome(entry))
     .sort((a, b) => a.Version!.Index - b.Version!.Index);
-  const { Trials, decided } = judgeImageTrials(view, feed, now_ms);
+  const { Trials, decided } = judgeImageTrials(view, feed);
   const Queued = [...feed.Queued, ...[...written, ...decided.filter(hasOutcome)].map(notifiedDeployment)].filter(
     ({ Kind }) => (Kind === 'image-update' ? IncludesImageUpdates : IncludesDeployments),
   );

@@ -1,16 +1,12 @@
 import { complete } from '../../../model/encoding/codec.js';
+import { outcomeOf } from '../../../model/service/release.js';
 import { stackOf } from '../../../model/service/stack-label.js';
 import type { Deployment, DeploymentFeed, ImageTrial, Service } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
-import { isOutcomeOpen, judgeDeployment } from '../../stacks/history/outcomes.js';
 import { automaticAuthor } from '../../stacks/history/summary.js';
 
-/** Judges the image updates of services outside stacks as a stack's history would. `decided`: those with a new outcome. */
-export function judgeImageTrials(
-  view: View,
-  feed: DeploymentFeed,
-  now_ms: number,
-): { Trials: ImageTrial[]; decided: Deployment[] } {
+/** The image updates of services outside stacks, as a stack's history would have them. `decided`: those with a new outcome. */
+export function judgeImageTrials(view: View, feed: DeploymentFeed): { Trials: ImageTrial[]; decided: Deployment[] } {
   const keyOf = ({ Service, StartedAt }: ImageTrial) => `${Service} ${StartedAt}`;
   const byKey = (trials: readonly ImageTrial[]) => new Map(trials.map((trial) => [keyOf(trial), trial]));
   const current = byKey([...view.list('Service')].flatMap((service) => trialOf(service, feed.Since) ?? []));
@@ -19,7 +15,10 @@ export function judgeImageTrials(
   for (const [key, trial] of new Map([...current, ...byKey(feed.Trials)])) {
     if (!current.has(key) && trial.State !== 'pending') continue;
     const entry = asHistoryEntry(view, trial);
-    const Outcome = isOutcomeOpen(entry, now_ms) ? judgeDeployment(view, entry, now_ms).outcome : entry.Outcome!;
+    const release = [...view.list('Release')].find(
+      ({ ServiceIDs, CreatedAt }) => ServiceIDs.includes(entry.Steps[0]!.ID) && CreatedAt >= trial.StartedAt,
+    );
+    const Outcome = release ? outcomeOf(release) : entry.Outcome!;
     if (Outcome.State !== trial.State) decided.push({ ...entry, Outcome });
     if (current.has(key)) Trials.push({ ...trial, State: Outcome.State });
   }

@@ -15,7 +15,14 @@ import type { DeploymentSource } from '../../../model/types.js';
 import { printFileConflicts } from '../../project-files/cli/print-conflicts.js';
 import { sendProject } from '../../project-files/cli/send-project.js';
 import { checkCluster } from './apply/check-cluster.js';
-import { detachFlag, followDeployment, noProgressFlag, printIfStopped, timeoutFlag } from './apply/follow.js';
+import {
+  detachFlag,
+  followDeployment,
+  noProgressFlag,
+  printIfStopped,
+  timeoutFlag,
+  waitWatchFlag,
+} from './apply/follow.js';
 import { previewStack } from './apply/preview.js';
 import { completeRequest } from './apply/request.js';
 import { sendDeployment } from './apply/send.js';
@@ -70,6 +77,7 @@ export const stackDeploy: CommandSpec = {
     runJobsFlag,
     takeoverFlag,
     timeoutFlag,
+    waitWatchFlag,
   ],
   async run(context, values, [stack = '']) {
     await deployFiles(context, values, {

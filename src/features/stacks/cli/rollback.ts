@@ -5,7 +5,14 @@ import { oneLine } from '../../../cli/base/output/table.js';
 import { checkStackName } from '../../../compose/names.js';
 import type { DeployResult } from '../../../model/api-types.js';
 import { shortImage } from '../../../model/wording.js';
-import { detachFlag, followDeployment, noProgressFlag, printIfStopped, timeoutFlag } from './apply/follow.js';
+import {
+  detachFlag,
+  followDeployment,
+  noProgressFlag,
+  printIfStopped,
+  timeoutFlag,
+  waitWatchFlag,
+} from './apply/follow.js';
 import { previewsOf } from './apply/preview.js';
 import { sendDeployment, tryDeployment } from './apply/send.js';
 import { printObjects } from './diff.js';
@@ -19,7 +26,7 @@ const runJobsFlag = booleanFlag('run-jobs', "Run the earlier deployment's jobs, 
 
 export const stackRollback: CommandSpec = {
   usage: '[OPTIONS] STACK',
-  flags: [detachFlag, dryRunFlag, noProgressFlag, runJobsFlag, toFlag, timeoutFlag],
+  flags: [detachFlag, dryRunFlag, noProgressFlag, runJobsFlag, toFlag, timeoutFlag, waitWatchFlag],
   async run(context, values, [stack = '']) {
     checkStackName(stack);
     const dryRun = values.get(dryRunFlag);

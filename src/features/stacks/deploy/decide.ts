@@ -6,7 +6,6 @@ import type { DeployStep, NetworkSpec, OperationInit, StackService } from '../..
 import type { PlannedTakeover } from '../../migration/compose/begin.js';
 import { deploymentsOf } from '../history/entries.js';
 import { objectsOfStack } from '../stack-objects.js';
-import { markAlreadyBroken } from './already-broken.js';
 import { fileSteps, type WantedFile } from './file-steps.js';
 import { inOrderOfHandovers, releasePorts } from './handovers.js';
 import { withJobRun, withoutOutdatedRun } from './jobs.js';
@@ -66,7 +65,6 @@ export async function decideSteps(rehearsal: Rehearsal, stack: string, wanted: W
   for (const { ID, Spec } of objectsOfStack(rehearsal.before, 'Service', stack))
     if (wanted.keptServices?.includes(Spec!.Name) && !wanted.services.some((one) => one.Spec!.Name === Spec!.Name))
       decided.operations.push({ Action: 'check', Kind: 'Service', ID });
-  decided.steps = markAlreadyBroken(rehearsal, decided.steps);
   addStackWarnings(decided, silenceWarnings(rehearsal.view, rehearsal.api.silentNodes!));
   return decided;
 }

@@ -1,4 +1,5 @@
-import { asSkippedJob } from '../../../manager/services/release-jobs.js';
+import { isOutdatedJob } from '../../../manager/services/job-runs.js';
+import { asSkippedJob } from '../../../manager/services/release.js';
 import { judgeProgress } from '../../../manager/status/judge-service.js';
 import { ServiceSlots } from '../../../manager/status/service-slots.js';
 import { currentIterationOf, isOfIteration } from '../../../model/service/job-iterations.js';
@@ -9,7 +10,6 @@ import { hasTaskFailed } from '../../../model/status/rollout.js';
 import type { DeployStep, OperationInit, PreviewChange, Service, ServiceSpec, Task } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { deploymentLabels } from '../labels.js';
-import { isOutdatedJob } from './outdated-jobs.js';
 import type { Rehearsal } from './rehearsal.js';
 
 /**
@@ -28,7 +28,7 @@ export function withJobRun(
   const of = { view, service: job, now_ms: api.clock.now() };
   const isPlain = isUnscheduledJob(after.Spec!);
   const isAskedFor = isPlain && (runsJobs || deploymentLabels.jobRun.read(after.Spec!.Labels) === 'always');
-  if (isReleaseJob(after) && !isSkippedJob(after) && !isAskedFor && isOutdatedJob(of, after.Spec!))
+  if (isReleaseJob(after) && !isSkippedJob(after) && !isAskedFor && isOutdatedJob(job, after.Spec!))
     return { ...step, IsSkippedJob: true, IsOutdatedJob: true, Action: isSkippedJob(job) ? step.Action : 'update' };
   if (step.Action !== 'none') return { ...step, IsSkippedJob: isSkippedJob(after) };
   const { IsReached, FinalFailure } = judgeProgress(new ServiceSlots(of));

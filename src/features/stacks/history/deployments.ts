@@ -1,11 +1,12 @@
-import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
+import { judgeSpec } from '../../../manager/status/spec-outcome.js';
+import { newID } from '../../../model/ids.js';
+import { scheduleOf } from '../../../model/service/schedule.js';
 import type { Deployment, OperationInit, StackHistory } from '../../../model/types.js';
 import { type View, wholeView } from '../../../store/view.js';
 import type { Rehearsal } from '../deploy/rehearsal.js';
 import { objectsOfStack } from '../stack-objects.js';
 import { servicesChangedSince } from './differences.js';
 import { contentOf, deploymentsOf, entries_max, newEntry, removeEntry } from './entries.js';
-import { finalOutcome, findAlreadyBroken } from './outcomes.js';
 import { lastWorking, rollbackCandidates } from './rollback-target.js';
 import { isImageUpdate } from './summary.js';
 import { userDeploymentsOf } from './user-deployments.js';
@@ -17,9 +18,18 @@ import { userDeploymentsOf } from './user-deployments.js';
 export function recordAsFound(rehearsal: Rehearsal, stack: string): OperationInit[] {
   const { before, api } = rehearsal;
   if (userDeploymentsOf(before, stack).length > 0) return [];
-  if (objectsOfStack(before, 'Service', stack).length === 0) return [];
-  const entry = newEntry(before, stack, api.random, { Content: contentOf(before, stack) });
-  const Deployment = { ...entry, Outcome: finalOutcome(before, entry, api.clock.now()) };
+  const services = objectsOfStack(before, 'Service', stack);
+  if (services.length === 0) return [];
+  const entry = newEntry(before, stack, newID(api.random), { Content: contentOf(before, stack) });
+  const found = services.flatMap((service) =>
+    scheduleOf(service) ? [] : judgeSpec({ view: before, service, now_ms: api.clock.now() }),
+  );
+  const { state, message = '' } = found.find(({ state }) => state === 'failed') ??
+    found.find(({ state }) => state === 'pending') ?? { state: 'succeeded' as const };
+  const Deployment = {
+    ...entry,
+    Outcome: { State: state === 'pending' ? ('unknown' as const) : state, Message: message },
+  };
   const operations: OperationInit[] = [{ Action: 'create', ID: entry.ID, Deployment }];
   rehearsal.apply(operations);
   return operations;
@@ -31,30 +41,15 @@ export function recordDeployment(
   stack: string,
   { Steps, ...fields }: Pick<Deployment, 'Steps' | 'RolledBackTo' | 'RequestID' | 'Author' | 'Source'>,
 ): { number: number; operations: OperationInit[] } {
-  const { before, store, api } = rehearsal;
-  const operations: OperationInit[] = [];
-  const write = (operation: OperationInit) => {
-    rehearsal.apply([operation]);
-    operations.push(operation);
-  };
-  const last = userDeploymentsOf(before, stack).at(-1);
-  // In this transaction, since the services that tell the outcome change with it.
-  if (last?.Outcome) {
-    const Outcome = finalOutcome(before, last, api.clock.now());
-    const check = { Action: 'check', Kind: 'Deployment', ID: last.ID, ExpectedVersion: last.Version!.Index };
-    // Notifications rely on an entry being written only with a new outcome.
-    write(Outcome === last.Outcome ? check : updateIfUnchanged('Deployment', { ...last, Outcome }));
-  }
+  const { store, api } = rehearsal;
   const steps = Steps.map((step) => ({ ...step, Changes: [] }));
-  const previous = userDeploymentsOf(store, stack).at(-1); // with the outcome just written
-  const AlreadyBroken = findAlreadyBroken(before, previous, Steps, api.clock.now());
-  const entry = newEntry(store, stack, api.random, {
+  const entry = newEntry(store, stack, api.deploymentID!, {
     ...fields,
-    AlreadyBroken,
     Steps: steps,
     Content: contentOf(store, stack),
   });
-  write({ Action: 'create', ID: entry.ID, Deployment: entry });
+  const operations: OperationInit[] = [{ Action: 'create', ID: entry.ID, Deployment: entry }];
+  rehearsal.apply(operations);
   return { number: entry.Number, operations: [...operations, ...expiredDeployments(store, stack).map(removeEntry)] };
 }
 

@@ -1,6 +1,4 @@
 import { complete } from '../../../model/encoding/codec.js';
-import { newID } from '../../../model/ids.js';
-import type { Random } from '../../../model/random.js';
 import { networkAttachmentsOf } from '../../../model/service/service-networks.js';
 import { hasVersions, stackLabel } from '../../../model/service/stack-label.js';
 import type {
@@ -24,12 +22,12 @@ export function deploymentsOf(view: View, stack: string): Deployment[] {
 export const specIn = (entry: Deployment | undefined, name: string) =>
   entry?.Content?.Services.find(({ Spec }) => Spec!.Name === name)?.Spec;
 
-/** The next entry of the stack's history. */
-export function newEntry(view: View, stack: string, random: Random, fields: Partial<Deployment>): Deployment {
+/** The next entry of the stack's history. `ID`: that of its release. */
+export function newEntry(view: View, stack: string, ID: string, fields: Partial<Deployment>): Deployment {
   const number = (deploymentsOf(view, stack).at(-1)?.Number ?? 0) + 1;
   const Spec = { Name: `${stack}/${number}`, Labels: { [stackLabel]: stack } };
   const Outcome = { State: 'pending' as const };
-  return complete('Deployment', { ...fields, ID: newID(random), Spec, Number: number, Outcome });
+  return complete('Deployment', { ...fields, ID, Spec, Number: number, Outcome });
 }
 
 export const removeEntry = ({ ID }: Deployment): OperationInit => ({ Action: 'remove', Kind: 'Deployment', ID });

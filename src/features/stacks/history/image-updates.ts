@@ -1,7 +1,9 @@
 import { complete } from '../../../model/encoding/codec.js';
+import { newID } from '../../../model/ids.js';
 import type { Random } from '../../../model/random.js';
 import { stackOf } from '../../../model/service/stack-label.js';
 import type { OperationInit, Service } from '../../../model/types.js';
+import { withPendingOperations } from '../../../store/pending-view.js';
 import type { View } from '../../../store/view.js';
 import { objectsOfStack } from '../stack-objects.js';
 import { contentOf, deploymentsOf, entries_max, newEntry, removeEntry } from './entries.js';
@@ -9,17 +11,18 @@ import { automaticAuthor, isImageUpdate } from './summary.js';
 
 /** What adds the leader's image updates to the histories of their stacks, in the transaction that stores the `updated` services. */
 export function recordImageUpdates(view: View, updated: readonly Service[], random: Random): OperationInit[] {
-  const stacks = new Set(updated.map(stackOf).filter((stack) => stack !== ''));
-  return [...stacks].flatMap((stack) => {
-    const own = updated.filter((service) => stackOf(service) === stack);
-    const Steps = own.map(({ ID, Spec }) => {
-      const { Image } = Spec!.TaskTemplate!.ContainerSpec!;
-      return complete('DeployStep', { Kind: 'service', Name: Spec!.Name, Action: 'update', ID, Image });
-    });
-    const services = objectsOfStack(view, 'Service', stack).map((one) => own.find(({ ID }) => ID === one.ID) ?? one);
-    const Content = contentOf(view, stack, services);
-    const Deployment = newEntry(view, stack, random, { Author: automaticAuthor, Steps, Content });
-    const expired = [...deploymentsOf(view, stack).filter(isImageUpdate), Deployment].slice(0, -entries_max);
-    return [{ Action: 'create', ID: Deployment.ID, Deployment }, ...expired.map(removeEntry)];
-  });
+  const operations: OperationInit[] = [];
+  const byID = new Map(updated.map((one) => [one.ID, one]));
+  for (const service of updated.filter(stackOf)) {
+    const [{ ID, Spec, OpenRelease }, stack] = [service, stackOf(service)];
+    const { Image } = Spec!.TaskTemplate!.ContainerSpec!;
+    const Steps = [complete('DeployStep', { Kind: 'service', Name: Spec!.Name, Action: 'update', ID, Image })];
+    const services = objectsOfStack(view, 'Service', stack).map((one) => byID.get(one.ID) ?? one);
+    const fields = { Author: automaticAuthor, Steps, Content: contentOf(view, stack, services) };
+    const pending = withPendingOperations(view, operations);
+    const Deployment = newEntry(pending, stack, OpenRelease?.ID ?? newID(random), fields);
+    const expired = [...deploymentsOf(pending, stack).filter(isImageUpdate), Deployment].slice(0, -entries_max);
+    operations.push({ Action: 'create', ID: Deployment.ID, Deployment }, ...expired.map(removeEntry));
+  }
+  return operations;
 }

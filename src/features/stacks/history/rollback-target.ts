@@ -71,7 +71,7 @@ function findLaterFailure(view: View, entries: readonly Deployment[], now_ms: nu
 /** An owner who reacts to a failed `service update` may not know that the leader has undone it. */
 function wasJustUndone(view: View, name: string, last: Deployment, now_ms: number): boolean {
   const { Release, UpdateStatus } = view.byName('Service', name) ?? {};
-  if (Release?.State !== 'rolled-back' || !Release.RollsBack || Release.DeploymentID !== '') return false;
+  if (!Release?.Message || view.get('Deployment', Release.DeploymentID)) return false;
   return Date.parse(UpdateStatus?.StartedAt ?? '') > Math.max(Date.parse(last.CreatedAt), now_ms - rollbackShown_ms);
 }
 

@@ -6,7 +6,7 @@ import { openCanariesOf } from '../../../model/service/canary-status.js';
 import { holdTime_ms } from '../../../model/service/connection-hold.js';
 import { registryOf } from '../../../model/service/image-name.js';
 import { listenLabels } from '../../../model/service/listen-labels.js';
-import { isReleaseTask, isReleaseUndecided } from '../../../model/service/release.js';
+import { hasGoneBack, isReleaseTask } from '../../../model/service/release.js';
 import { restartConditionOf } from '../../../model/service/release-jobs.js';
 import { restartsLocally } from '../../../model/task/local-restarts.js';
 import { isSpared } from '../../../model/task/spared-tasks.js';
@@ -178,16 +178,20 @@ function withNodeFields(view: View, stored: Task): Task {
 /** What follows for the task from its service being a project's. It changes without the task. */
 function projectFieldsOf(view: View, task: Task): ProjectFields | undefined {
   const service = view.get('Service', task.ServiceID);
-  if (!service?.Release) return undefined;
+  if (!service?.Release && !service?.OpenRelease) return undefined;
+  const isUnstated = service.Release && !service.Spec?.TaskTemplate?.RestartPolicy;
   return {
-    HealthWaitMilliseconds: Math.ceil(listenLabels.timeout.read(service.Spec?.Labels)),
+    ...(service.Release && { HealthWaitMilliseconds: Math.ceil(listenLabels.timeout.read(service.Spec?.Labels)) }),
     ...(needsDataCheck(service, task) && { ChecksData: true }),
-    ...(!service.Spec?.TaskTemplate?.RestartPolicy && { RestartCondition: restartConditionOf(service) }),
+    ...(isUnstated && { RestartCondition: restartConditionOf(service) }),
   };
 }
 
-const needsDataCheck = (service: Service, task: Task): boolean =>
-  Boolean(service.Release?.Data) && isReleaseUndecided(service) && isReleaseTask(service, task);
+/** Whether a rollback may yet depend on what the task has done to its data. */
+function needsDataCheck(service: Service, task: Task): boolean {
+  const { Data, OtherSpec, MayHaveMigrated } = service.OpenRelease ?? {};
+  return Boolean(Data && OtherSpec) && !MayHaveMigrated && !hasGoneBack(service) && isReleaseTask(service, task);
+}
 
 function noFiles(): Dependencies {
   return { Secrets: [], Configs: [], RemovedSecretIDs: [], RemovedConfigIDs: [] };

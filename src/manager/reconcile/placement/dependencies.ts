@@ -8,6 +8,7 @@ import {
   type ServiceDependency,
 } from '../../../model/service/depends-on.js';
 import { currentIterationOf, isOfIteration } from '../../../model/service/job-iterations.js';
+import { hasNewTaskSpec } from '../../../model/service/release.js';
 import { isNeverRestarted, isReleaseJob, isSkippedJob, skipsJobs } from '../../../model/service/release-jobs.js';
 import { hasEndingRuns } from '../../../model/service/schedule-labels.js';
 import { isGlobal, isJob, totalCompletions } from '../../../model/service/service-mode.js';
@@ -21,9 +22,10 @@ import { isPaused, isUpdating } from '../policy.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import { observedRun } from '../slots/observed-run.js';
 import { awaitsFirstRun } from '../slots/scheduled-runs.js';
-import { hasContainerStarted, isTaskEnded, isTaskRunning } from '../slots/task-state.js';
+import { hasContainerStarted, isTaskEnded, isTaskRunning, isUnfinishedRun } from '../slots/task-state.js';
 import { isInTheFuture, parseTime } from '../time.js';
 import { CurrentTasks } from '../updates/current-tasks.js';
+import { stackServicesOf } from '../updates/stack-services.js';
 
 /** Time for a new database to initialise its files. A dependency may also never listen, or only after the job. */
 const firstPort_ms = 30_000;
@@ -39,6 +41,12 @@ export function awaitedDependency(reconciler: ServiceReconciler): Explanation | 
   const { service, slots, specMatch, plan } = reconciler;
   const { view } = reconciler.context;
   const dependencies = dependenciesOf(service.Spec?.Labels ?? {});
+  const earlier = earlierJobOf(reconciler)?.Spec?.Name;
+  if (earlier) {
+    plan.awaitServices(service.ID, [earlier]);
+    const text = `waits for the job ${earlier} of an earlier release to end. To interrupt it: shoal service rm ${earlier}`;
+    return explained(text, reason('earlier-job', { service: earlier }));
+  }
   if (dependencies.length === 0) return undefined;
   const tasks = [...slots.values()].flatMap((slot) => [...slot.tasks()]);
   const started = lastStartedVersion(reconciler);
@@ -54,6 +62,9 @@ export function awaitedDependency(reconciler: ServiceReconciler): Explanation | 
     if (service.Stop && dependency.Stop && (condition === 'completed' || !isReady(view, dependency, condition)))
       return true;
     if (isSkipped || (service.Stop && isPaused(service.UpdateStatus))) return false;
+    // Its release has failed, and has ended the job.
+    if (dependency.OpenRelease?.Step === 'undone' && isSkippedJob(dependency))
+      return dependency.OpenRelease.ID === service.OpenRelease?.ID && !hasRun;
     const isSettled = condition === 'completed' ? hasRunThisVersion : hasRun;
     if (!isSettled && !isReady(view, dependency, condition)) return true;
     if (!hasRun && isTooEarlyForJob(reconciler, dependency, condition)) return true;
@@ -65,6 +76,22 @@ export function awaitedDependency(reconciler: ServiceReconciler): Explanation | 
     dependencies.map((dependency) => dependency.service),
   );
   return describe(view, missing);
+}
+
+/** A job of the stack that an earlier release has begun, while the service's release has yet to start a task. */
+function earlierJobOf({ service, context, nodes }: ServiceReconciler): Service | undefined {
+  const { view } = context;
+  const { ID, Step } = service.OpenRelease ?? {};
+  const isEarlier = (job: Service, task: Task) =>
+    !isOfIteration(task, currentIterationOf(job)) ||
+    (job.ID !== service.ID && (job.OpenRelease?.ID !== ID || isSkippedJob(job)));
+  const isRunning = (job: Service) =>
+    [...view.tasksOfService(job.ID)].some((task) => isUnfinishedRun(nodes, task) && isEarlier(job, task));
+  if (isReleaseJob(service) && isRunning(service)) return service;
+  if (Step !== 'applied' || !(hasNewTaskSpec(service) || isReleaseJob(service))) return undefined;
+  const job = stackServicesOf(view, service).find((one) => isReleaseJob(one) && isRunning(one));
+  const hasBegun = (task: Task) => task.SpecVersion === service.SpecVersion && task.Status?.RunningAt;
+  return job && (isReleaseJob(service) || ![...view.tasksOfService(service.ID)].some(hasBegun)) ? job : undefined;
 }
 
 /** A job that has only one attempt does not spend it on a database that is being replaced, or does not listen yet. */

@@ -1,27 +1,23 @@
-import { complete } from '../../../model/encoding/codec.js';
 import { openCanariesOf } from '../../../model/service/canary-status.js';
-import { isReleaseTask, openReleaseOf } from '../../../model/service/release.js';
 import { hasExited } from '../../../model/task/restart-policy.js';
 import type { Task } from '../../../model/types.js';
 import { awaitedDependency, lastStartedVersion } from '../placement/dependencies.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import type { Slot } from '../slots/slot.js';
+import { lastWorkingTask } from './last-working.js';
 import { shouldRestart } from './restart-attempts.js';
 import { restartTime } from './restart-delay.js';
 
-// While a release waits for another service, such as its migration job, only the previous release can serve. Its tasks are restarted as they were.
-
-/** Whether the task has a version that has run, while the release that is to replace it cannot start yet. */
+/** Whether the task has a version that has run, while the update that is to replace it waits for another service, such as its migration job. */
 export function servesUntilRelease(reconciler: ServiceReconciler, task: Task): boolean {
   const { service, specMatch } = reconciler;
-  if (!openReleaseOf(service) || service.UpdateStatus?.State !== 'updating') return false;
-  if (service.Stop || openCanariesOf(service) || isReleaseTask(service, task) || specMatch.hasPresentSpec(task))
-    return false;
+  if (service.UpdateStatus?.State !== 'updating') return false;
+  if (service.Stop || openCanariesOf(service) || specMatch.hasPresentSpec(task)) return false;
   return awaitedDependency(reconciler) !== undefined && task.SpecVersion <= lastStartedVersion(reconciler);
 }
 
 /**
- * Replaces such a task after it was stopped, and returns whether it did. The release's waiting task makes room, and the update creates it again.
+ * Replaces such a task after it was stopped, and returns whether it did. The update's waiting task makes room, and is created again later.
  * `follows`: it has lost its shared namespaces, so the restart policy does not apply.
  */
 export function restartPreviousRelease(
@@ -34,17 +30,7 @@ export function restartPreviousRelease(
   if (slot.live.some((other) => other.NodeID !== '' || reconciler.isNew(other))) return false;
   const delay = hasExited(task) && { startAfter: restartTime(reconciler, slot, task) };
   for (const waiting of [...slot.live]) reconciler.stopTask(slot, waiting, 'remove');
-  const { Spec, SpecVersion, Http, Readiness, Probe, Status } = task;
-  // The release learns from this task on which ports it has to listen.
-  const ExpectedPorts = Status?.Listening
-    ? [...new Set([...Status.Listening.Ports, ...Status.Listening.Awaited])]
-    : Readiness?.ExpectedPorts;
-  Object.assign(reconciler.createTask(slot, { replaces: task, specVersion: SpecVersion, ...delay }), {
-    Spec,
-    Http,
-    Probe,
-    Readiness: complete('TaskReadiness', { ...Readiness, ExpectedPorts, IsRequired: false }),
-  });
+  reconciler.createTask(slot, { replaces: task, model: lastWorkingTask(reconciler, slot) ?? task, ...delay });
   return true;
 }
 

@@ -14,6 +14,7 @@ import type { Slot } from '../slots/slot.js';
 import { isTaskEnded, isTaskPrepared, isTaskRunning } from '../slots/task-state.js';
 import { isInTheFuture, parseTime } from '../time.js';
 import { heldClientsDueBy } from '../updates/held-clients.js';
+import { isStandIn } from './last-working.js';
 import { mustRelocate } from './replace-tasks.js';
 import { restartDelayedUntil } from './restart-delay.js';
 
@@ -55,8 +56,8 @@ function makeWayFor(reconciler: ServiceReconciler, slot: Slot, task: Task): 'sta
   if (startAfter !== undefined) return waitUntil(reconciler, 'restart-delay', startAfter);
   if (awaitsDisplacedTasks(reconciler, task)) return reason('preemption-awaited', {});
   // A successor with an outdated spec does not displace what runs: the rolling update will get to the slot.
-  if (!reconciler.specMatch.isUpToDate(task) && slot.live.some((other) => other !== task && isTaskRunning(other)))
-    return 'stop';
+  const isOutdated = !reconciler.specMatch.isUpToDate(task) && !isStandIn(reconciler, task);
+  if (isOutdated && slot.live.some((other) => other !== task && isTaskRunning(other))) return 'stop';
   const overlaps = (other: Task | undefined) => overlapReason(view, task, other) !== '';
   const rivals = task.NodeID === '' ? [] : rivalsOf(view, task);
   if (rivals.length > 0) reconciler.plan.awaitServices(task.ServiceID, [task.ServiceName]); // one may be of a removed service

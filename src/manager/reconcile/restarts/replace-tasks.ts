@@ -15,6 +15,7 @@ import { isPreempted, isTaskEnded, isTaskRunning } from '../slots/task-state.js'
 import { isBesideCanary } from '../updates/canary-slots.js';
 import { hasListenTimedOut } from '../updates/listen-timeout.js';
 import { isSlotOutdated } from '../updates/rolling-update.js';
+import { isStandIn, modelOfRestart } from './last-working.js';
 import { restartPreviousRelease, servesUntilRelease } from './previous-release.js';
 import { shouldRestart } from './restart-attempts.js';
 import { restartDelayedUntil, restartTime } from './restart-delay.js';
@@ -56,7 +57,8 @@ function restartEndedTask(reconciler: ServiceReconciler, slot: Slot, task: Task)
   }
   if (restartPreviousRelease(reconciler, slot, task)) return;
   if (hasSuccessor(reconciler, slot, task) || !shouldRestart(reconciler, task)) return;
-  if (specMatch.isUpToDate(task) && hasExited(task)) {
+  const keepsVersion = specMatch.isUpToDate(task) || (!slot.runningTask && modelOfRestart(reconciler, slot, task));
+  if (keepsVersion && hasExited(task)) {
     reconciler.createTask(slot, { replaces: task, startAfter: restartTime(reconciler, slot, task) });
   } else if (specMatch.isUpToDate(task) || !hasRunningTask(reconciler, slot)) {
     // The task was interrupted, or its successor has another spec: no delay, and no attempt is used up.
@@ -133,11 +135,13 @@ function hasSuccessor(reconciler: ServiceReconciler, slot: Slot, task: Task): bo
   return slot.live.some((other) => other !== task && isKept(reconciler, slot, other));
 }
 
-/** Whether the task has the service's present spec and may stay on its node. */
+/** Whether the task has the service's present spec, or stands in for one that has, and may stay on its node. */
 function isKept(reconciler: ServiceReconciler, slot: Slot, task: Task): boolean {
   if (reconciler.isNew(task)) return true;
   if (isBeingMoved(task) || (isTaskRunning(task) && isAwayFromUnit(reconciler, slot, task))) return false;
-  return !isTaskEnded(task) && reconciler.specMatch.isUpToDate(task) && !mustRelocate(reconciler, task);
+  const isUpToDate = (one: Task) => reconciler.specMatch.isUpToDate(one);
+  const standsIn = isStandIn(reconciler, task) && !slot.live.some(isUpToDate);
+  return !isTaskEnded(task) && (isUpToDate(task) || standsIn) && !mustRelocate(reconciler, task);
 }
 
 /**
@@ -167,5 +171,10 @@ export function stopRedundantTasks(reconciler: ServiceReconciler, slot: Slot): v
 }
 
 function runsBesideCanary(reconciler: ServiceReconciler, slot: Slot, task: Task): boolean {
-  return isBesideCanary(reconciler.service, task) && task === slot.runningTask && !mustRelocate(reconciler, task);
+  const isCompared = reconciler.service.OpenRelease?.Step === 'compared';
+  return (
+    (isCompared || isBesideCanary(reconciler.service, task)) &&
+    task === slot.runningTask &&
+    !mustRelocate(reconciler, task)
+  );
 }

@@ -1,5 +1,9 @@
+import { isDeepStrictEqual } from 'node:util';
+import { mayHaveWritten } from '../../../model/service/release.js';
 import { totalCompletions } from '../../../model/service/service-mode.js';
+import { hasExited } from '../../../model/task/restart-policy.js';
 import type { ReplicatedJob } from '../../../model/types.js';
+import { versionOfJob, withRecordedRun } from '../../services/job-runs.js';
 import { markOrphaned } from '../cleanup/orphaned-tasks.js';
 import { mustRelocate } from '../restarts/replace-tasks.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
@@ -21,6 +25,20 @@ export function startJobTasks(reconciler: ServiceReconciler, job: ReplicatedJob)
     if (countsAsReplica(reconciler, slot)) started++;
   }
   fillSlots(reconciler, Math.min(maxConcurrent - inProgress, completions - started));
+}
+
+/** Keeps Service.JobRuns up to date. The tasks of a job that has gone back are not those of its spec. */
+export function recordJobRun(reconciler: ServiceReconciler): void {
+  const { service, slots, plan } = reconciler;
+  const tasks = [...slots.values()].flatMap((slot) => [...slot.tasks()]);
+  const begun = tasks.find(
+    (task) => hasContainerStarted(task) || task.Status?.RunningAt || (hasExited(task) && mayHaveWritten(task)),
+  );
+  if (begun === undefined || !plan.mayWriteService()) return;
+  const IsComplete = [...slots.values()].every(({ hasCompleted }) => hasCompleted);
+  const version = versionOfJob({ ...service.Spec!, TaskTemplate: begun.Spec });
+  const JobRuns = withRecordedRun(service.JobRuns, { ...version, IsComplete });
+  if (!isDeepStrictEqual(JobRuns, service.JobRuns)) reconciler.writeService({ JobRuns });
 }
 
 /** Starts no task of a job that a rollback has skipped. One that has begun may finish: a migration must not be cut off halfway. */

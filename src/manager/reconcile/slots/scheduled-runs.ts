@@ -1,11 +1,12 @@
 import { isEndingCronjob } from '../../../model/service/cronjob.js';
+import { isReleaseJob } from '../../../model/service/release-jobs.js';
 import { scheduleOf } from '../../../model/service/schedule.js';
 import { isScheduledJob } from '../../../model/service/schedule-labels.js';
 import type { ScheduledRun, Service, Task } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import { observedRun } from './observed-run.js';
-import { isTaskEnded } from './task-state.js';
+import { isTaskEnded, isUnfinishedRun } from './task-state.js';
 
 // A run of a scheduled job is an iteration of it (features/schedules/). Where runs may overlap, an earlier one goes on until it ends. The tasks
 // of some that have ended stay, for their logs.
@@ -38,6 +39,7 @@ export function runOf({ context, service, jobIteration }: ServiceReconciler): Sc
 /** Tasks of earlier iterations that are to be removed. */
 export function withoutKeptRuns(reconciler: ServiceReconciler): Iterable<Task> {
   const { service, fromOtherIterations: tasks, historyLimit } = reconciler;
+  if (isReleaseJob(service)) return tasks.filter((task) => !isUnfinishedRun(reconciler.nodes, task));
   if (tasks.length === 0 || reconciler.jobIteration === undefined || !isScheduledJob(service.Spec?.Labels ?? {}))
     return tasks;
   const oldest = reconciler.jobIteration - historyLimit + 1;

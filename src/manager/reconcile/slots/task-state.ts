@@ -30,3 +30,7 @@ export function isOlder(a: Task, b: Task): boolean {
   if (a.ReplacesTaskID === b.ID) return false;
   return b.ReplacesTaskID === a.ID || a.ID < b.ID;
 }
+
+/** A job's task that runs. It may be a migration, so nothing interrupts it. */
+export const isUnfinishedRun = (nodes: { isReachable(id: string): boolean }, task: Task): boolean =>
+  hasContainerStarted(task) && nodes.isReachable(task.NodeID) && task.DesiredState === 'complete';

@@ -2,6 +2,7 @@ import { isOneOf } from '../../../model/collections.js';
 import { openCanariesOf } from '../../../model/service/canary-status.js';
 import { lacksHttpPort } from '../../../model/service/http-backends.js';
 import { listenLabels } from '../../../model/service/listen-labels.js';
+import { hasGoneBack } from '../../../model/service/release.js';
 import {
   declaredPorts,
   expectedPortsOf,
@@ -87,6 +88,7 @@ export class ExpectedPorts {
   /** A change that also adds replicas gets those before its update has a status. */
   isInUpdate(): boolean {
     const { service, slots, specMatch } = this.reconciler;
+    if (hasGoneBack(service) && service.UpdateStatus?.State === 'rollback_started') return true; // it must prove itself too
     if (service.UpdateStatus !== null) return isOneOf(service.UpdateStatus.State, ['updating', 'paused']);
     this.#hasOutdatedTask ??= [...slots.values()].some(
       ({ runningTask }) => runningTask && !specMatch.hasPresentSpec(runningTask),

@@ -1,4 +1,3 @@
-import { openReleaseOf } from '../../../model/service/release.js';
 import { isFailure } from '../../../model/task/probe.js';
 import { isTaskReady } from '../../../model/task/readiness.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
@@ -22,7 +21,7 @@ export function failedProbeOf(view: View, service: Service) {
 
 /** A server without a route is probed through the routed services in front of it. */
 function probedFrontendsOf(view: View, backend: Service): Service[] {
-  if (!openReleaseOf(backend) || backend.UpdateStatus?.State !== 'updating') return [];
+  if (backend.OpenRelease?.Step !== 'applied' || backend.UpdateStatus?.State !== 'updating') return [];
   const serves = (service: Service) => servingTasksOf(view, service).length > 0;
   return stackServicesOf(view, backend).filter(
     (one) => one.Release?.BackendIDs.includes(backend.ID) && serves(one) && serves(backend),

@@ -1,3 +1,4 @@
+import { withFormerSpecs } from '../../../model/service/release.js';
 import type { Service, ServiceSpec } from '../../../model/types.js';
 import { updateInProgress } from '../policy.js';
 import { differenceBetween } from './spec-match.js';
@@ -7,12 +8,14 @@ import { differenceBetween } from './spec-match.js';
 
 /** The fields of a service whose tasks are all outdated. Its previous spec is outdated with them, so that a rollback replaces no more than it did. */
 export function withForceUpdate(
-  { Spec, PreviousSpec }: Service,
+  service: Service,
   ForceUpdate: number,
-): Pick<Service, 'Spec' | 'PreviousSpec'> {
-  const set = (spec: ServiceSpec | null) =>
-    spec && { ...spec, TaskTemplate: spec.TaskTemplate && { ...spec.TaskTemplate, ForceUpdate } };
-  return { Spec: set(Spec), PreviousSpec: set(PreviousSpec) };
+): Pick<Service, 'Spec' | 'PreviousSpec' | 'OpenRelease'> {
+  const set = (spec: ServiceSpec) => ({
+    ...spec,
+    TaskTemplate: spec.TaskTemplate && { ...spec.TaskTemplate, ForceUpdate },
+  });
+  return { Spec: service.Spec && set(service.Spec), ...withFormerSpecs(service, set) };
 }
 
 export const forceUpdateOf = ({ Spec }: Service): number => Spec?.TaskTemplate?.ForceUpdate ?? 0;

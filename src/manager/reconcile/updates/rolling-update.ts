@@ -2,6 +2,7 @@ import { type Explanation, explained, hasReason, reason, taskFailure } from '../
 import { openCanariesOf } from '../../../model/service/canary-status.js';
 import { isCronjob, isEndingCronjob } from '../../../model/service/cronjob.js';
 import { lacksHttpPort } from '../../../model/service/http-backends.js';
+import { hasEvidence } from '../../../model/service/release.js';
 import { hasFinished } from '../../../model/status/rollout.js';
 import { firstLocalExit } from '../../../model/task/local-restarts.js';
 import { awaitsPorts, isTaskReady } from '../../../model/task/readiness.js';
@@ -18,11 +19,10 @@ import type { Slot } from '../slots/slot.js';
 import { isTaskPrepared, isTaskRunning } from '../slots/task-state.js';
 import { isInTheFuture, parseTime } from '../time.js';
 import { canariesAwaitedBy } from './canary-slots.js';
-import { pauseFailedUpdate, stopFailedRelease, stopUpdate, writeUpdateStatus } from './failure-action.js';
+import { pauseFailedUpdate, stopUpdate, writeUpdateStatus } from './failure-action.js';
 import { awaitsFrontendProbes } from './frontend-probes.js';
 import { explainListenTimeout, hasListenTimedOut, updatesByClosedPort } from './listen-timeout.js';
 import { explainLoss, lostSuccessorOf, mayReturn } from './lost-successors.js';
-import { awaitsRollbackOfBuild } from './migrated-data.js';
 import { forceUpdateOf, hasUntriedUpdate } from './own-changes.js';
 
 /**
@@ -66,8 +66,6 @@ export function startTrial(reconciler: ServiceReconciler): boolean {
  * it went back to its previous spec, or this plan has no room to write its status.
  */
 export function checkFailureRatio(reconciler: ServiceReconciler): boolean {
-  if (reconciler.service.Release?.State === 'failing') return stopFailedRelease(reconciler);
-  if (awaitsRollbackOfBuild(reconciler)) return true;
   if (openCanariesOf(reconciler.service)) return false; // of canaries none may fail
   if (updatesByClosedPort(reconciler)) {
     if (!reconciler.plan.mayWriteService()) return true;
@@ -162,7 +160,8 @@ export function advanceUpdate(reconciler: ServiceReconciler): void {
   reportStopFirst(reconciler);
   const policy = reconciler.updatePolicy;
   const { inProgress, monitoredUntil } = measureProgress(reconciler, policy);
-  const available = policy.parallelism - inProgress;
+  const isCompared = reconciler.service.OpenRelease?.Step === 'compared';
+  const available = isCompared ? Number(outdated.length === reconciler.slots.size) : policy.parallelism - inProgress;
   outdated.sort(idleSlotsFirst);
   let replaced = 0;
   for (const slot of outdated) {
@@ -171,6 +170,9 @@ export function advanceUpdate(reconciler: ServiceReconciler): void {
     replaced++;
   }
   if (outdated.length > 0 || inProgress > 0 || awaitsCanaries) return;
+  // The next plan finds the slot of a replica that this one has restarted with its old version.
+  const isOldRestart = (task: Task) => reconciler.isNew(task) && !reconciler.specMatch.isUpToDate(task);
+  if ([...reconciler.slots.values()].some(({ live }) => live.some(isOldRestart))) return;
   if (monitoredUntil > reconciler.now) reconciler.wakeAt(monitoredUntil);
   else if (awaitsFrontendProbes(reconciler)) reconciler.wakeAt(reconciler.now + 500);
   else if (reconciler.plan.mayWriteService()) completeUpdate(reconciler);
@@ -248,7 +250,10 @@ function measureProgress(
       inProgress++;
       reconciler.wakeAt(runningAt + policy.delay_ms);
     }
-    monitoredUntil = Math.max(monitoredUntil, runningAt + policy.monitor_ms);
+    monitoredUntil = Math.max(
+      monitoredUntil,
+      runningAt + (hasEvidence(reconciler.service, attempt) ? 0 : policy.monitor_ms),
+    );
   }
   return { inProgress, monitoredUntil };
 }
@@ -267,7 +272,7 @@ function updateSlot(reconciler: ServiceReconciler, slot: Slot): void {
   const { runningTask } = slot;
   const replaces = runningTask ?? slot.newest;
   for (const task of [...slot.live]) if (task !== runningTask) reconciler.stopTask(slot, task);
-  reconciler.createTask(slot, { replaces });
+  reconciler.createTask(slot, { replaces, model: null });
 }
 
 function startUpdate(reconciler: ServiceReconciler): void {

@@ -1,6 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { isOneOf } from '../../../model/collections.js';
-import { isReleaseTask, openReleaseOf } from '../../../model/service/release.js';
+import { isReleaseTask } from '../../../model/service/release.js';
 import { isSuspect } from '../../../model/task/probe.js';
 import { awaitsPorts, isTaskReady } from '../../../model/task/readiness.js';
 import type { ProbeRequest, Task, TaskProbe } from '../../../model/types.js';
@@ -18,13 +17,14 @@ export function planProbes(reconciler: ServiceReconciler): void {
   const isRequired = (task: Task) => (reconciler.isNew(task) ? mustPass(reconciler, task) : !!task.Probe?.IsRequired);
   const isCompared = (task: Task) => isRequired(task) && !isTaskReady(task);
   const reference = live.some(isCompared) ? findReference(reconciler, live) : undefined;
-  const isFirstVersion = reconciler.now - Date.parse(service.CreatedAt) < firstTasks_ms || !!openReleaseOf(service);
+  const isFirstVersion =
+    reconciler.now - Date.parse(service.CreatedAt) < firstTasks_ms || service.OpenRelease?.Step === 'applied';
   const isUpdating = service.UpdateStatus?.State === 'updating';
   const formerResultOf = (task: Task, request: ProbeRequest): string => {
     const known = counterpartIn(task, request)?.FormerResult ?? '';
     const latest = (isCompared(task) && reference && resultOf(reference, request)) || known;
     // A later outage of the old task must not let a release in that has failed.
-    return service.Release?.State === 'failed' && isSuspect(latest) ? known : latest;
+    return service.UpdateStatus?.State === 'paused' && isSuspect(latest) ? known : latest;
   };
   for (const task of live) {
     // A task of an earlier spec keeps the hostname and protocol that it was made for.
@@ -47,7 +47,7 @@ export function planProbes(reconciler: ServiceReconciler): void {
 
 /** Also a restart in a paused update, which would otherwise replace the old task. */
 function mustPass({ service, expectedPorts }: ServiceReconciler, task: Task): boolean {
-  const isUnproven = isOneOf(service.Release?.State, ['open', 'failing', 'failed']) && isReleaseTask(service, task);
+  const isUnproven = Boolean(service.Release) && isReleaseTask(service, task);
   return isUnproven && !!task.Readiness?.ExpectedPorts.length && expectedPorts.isInUpdate();
 }
 

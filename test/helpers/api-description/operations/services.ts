@@ -1,6 +1,6 @@
 import { volumeModes } from '../../../../src/features/one-off/terms.js';
 import { followModes } from '../../../../src/model/service/image-following.js';
-import { binary, json, nameOrID, type OperationGroups, ok, okWithoutBody, response } from '../operation.js';
+import { binary, json, nameOrID, noContent, type OperationGroups, ok, okWithoutBody, response } from '../operation.js';
 import { choice, flag, input, integer, list, object, output, text, typed } from '../schema.js';
 
 const updateControl = {
@@ -51,7 +51,11 @@ export const serviceOperations: OperationGroups = {
       id: 'listRollouts',
       summary: 'Get the deployment progress of a service or stack',
       details: 'Give either `service` or `stack`. Fields may change in any version.',
-      query: { service: text(nameOrID('service')), stack: text(stack) },
+      query: {
+        service: text(nameOrID('service')),
+        stack: text(stack),
+        deployment: text('The number of the deployment whose release is shown'),
+      },
       responses: ok(list(typed('Rollout'))),
     },
     'POST /shoal/services/{id}/pause': {
@@ -143,6 +147,11 @@ export const serviceOperations: OperationGroups = {
       details: 'Send `{}`, or choose the deployment with `{"To": 3}`.',
       body: json(input('RollbackRequest')),
       ...deployment,
+    },
+    'POST /shoal/stacks/{name}/accept': {
+      id: 'acceptRelease',
+      summary: 'Keep the release of a stack, and end its watch',
+      responses: noContent,
     },
     'POST /shoal/stacks/{name}/stop': { id: 'stopStack', summary: 'Stop a stack', ...downtime },
     'POST /shoal/stacks/{name}/start': { id: 'startStack', summary: 'Start a stopped stack', ...downtime },

@@ -45,8 +45,8 @@ export const autoscalingMutants: readonly Mutant[] = [
   {
     name: 'a rollback that resets the number',
     file: scale,
-    find: 'scaledTo(PreviousSpec, To)',
-    replace: 'PreviousSpec',
+    find: 'scaledTo(former, To)',
+    replace: 'former',
   },
   { name: 'a history without end', file: scale, find: '.slice(-changes_max)', replace: '' },
   { name: 'more replicas than the maximum', file: policy, find: 'Math.min(max, ', replace: 'Math.min(Infinity, ' },

@@ -89,8 +89,13 @@ export class Deployments {
         `${name} breaks "compose: a deployment gives each service its version": ${had[0]}, not ${version}`,
       );
     }
-    for (const { Number: number, Outcome } of deploymentsOfUsers(view()).slice(0, -1))
-      assert.notEqual(Outcome?.State, 'pending', `deployment ${number} breaks "compose: the leader records outcomes"`);
+    for (const { ID, Number: number, Outcome } of deploymentsOfUsers(view()).slice(0, -1)) {
+      const isOpen = /rolling|comparing|reverting/.test(view().get('Release', ID)?.Phase ?? 'rolling');
+      assert.ok(
+        isOpen || Outcome?.State !== 'pending',
+        `deployment ${number} breaks "compose: the leader records outcomes"`,
+      );
+    }
     for (const { Number: number } of view().list('Deployment'))
       if (!this.history.has(number)) this.history.set(number, versions);
   }

@@ -16,21 +16,21 @@ export const featureMutants: Mutant[] = [
   {
     name: 'a change of the count that takes the place of the rollback',
     file: 'features/autoscaling/scale-service.js',
-    find: 'PreviousSpec: PreviousSpec && scaledTo(PreviousSpec, To),',
+    find: '...withFormerSpecs(service, (former) => scaledTo(former, To)),',
     replace: 'PreviousSpec: Spec,',
   },
   {
     name: 'a run or a restart that takes the place of the rollback',
     file: 'manager/reconcile/updates/own-changes.js',
-    find: 'PreviousSpec: set(PreviousSpec)',
-    replace: 'PreviousSpec: Spec',
+    find: '...withFormerSpecs(service, set)',
+    replace: 'PreviousSpec: service.Spec',
   },
   {
     name: 'a change of the count that ends the state of the update',
     seed: 3,
     file: 'features/autoscaling/scale-service.js',
-    find: 'PreviousSpec: PreviousSpec && scaledTo(PreviousSpec, To),',
-    replace: 'PreviousSpec: PreviousSpec && scaledTo(PreviousSpec, To), UpdateStatus: null,',
+    find: '...withFormerSpecs(service, (former) => scaledTo(former, To)),',
+    replace: '...withFormerSpecs(service, (former) => scaledTo(former, To)), UpdateStatus: null,',
   },
   {
     name: 'an update that resets autoscaled replicas',

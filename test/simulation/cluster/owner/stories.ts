@@ -142,6 +142,7 @@ export const ownerStories: readonly Story[] = [
     await owner.deploy({});
     const former = owner.home;
     await owner.shoal(`stack rm ${stack}`);
+    await owner.shoal(`trash empty ${stack}`);
     await owner.whilePaused(former, () => owner.deploy({ storage: 'host' }));
     await owner.whilePaused(owner.home, () => owner.drain(former));
   }),

@@ -66,7 +66,6 @@ export class SimulatedTraffic {
       Time: (now_ms - counters.startedAt_ms) / 1000,
       Tasks: [],
       AwaitedServiceIDs: [],
-      ServerOutagesOf: [],
       Containers: [],
     };
     const nodes = this.hosts.filter(({ process }) => process !== undefined).length;

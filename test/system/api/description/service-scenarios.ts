@@ -78,6 +78,8 @@ export const serviceScenarios: Scenarios = {
     });
     cluster.settle();
     await call('POST /shoal/stacks/shop/rollback', { To: 1 });
+    await call('GET /shoal/rollouts?stack=shop&deployment=1');
+    await call('POST /shoal/stacks/shop/accept');
     await call('GET /shoal/stacks/shop/compose');
     await call('GET /shoal/stacks/shop/history');
     await call('GET /shoal/stacks/shop/history/diff?from=1&to=2');

@@ -95,7 +95,12 @@ describe('the image that a service is pinned to', () => {
   it('begins another update if it changes during a release, so that canaries can try it', async () => {
     build('a');
     await create();
-    const inRelease = { ...stored(), Release: { State: 'open' }, UpdateStatus: { State: 'updating' } };
+    const inRelease = {
+      ...stored(),
+      Release: {},
+      OpenRelease: { ID: 'release', Step: 'applied' },
+      UpdateStatus: { State: 'updating' },
+    };
     api.backend.commit({ Operations: [{ Action: 'update', Service: inRelease }] } as never);
     const redeploy = () =>
       post(`/services/app/update?version=${stored().Version?.Index}&resolveImage=true`, spec(), {

@@ -121,7 +121,7 @@ describe('what is up, and what needs attention', () => {
     [
       'has a route, and exits with 0',
       `image: once, ${routed}`,
-      /^1 s_web: .* exited with code 0.*"restart: always"/,
+      /^1 Stack s: s_web: .* exited with code 0.*"restart: always"/,
       ['failed', 'no-http-proxy', 'service-failed'],
     ],
     ['is a job that has completed', 'image: once, deploy: {mode: replicated-job}', /^0 $/, ['complete']],
@@ -131,25 +131,25 @@ describe('what is up, and what needs attention', () => {
     [
       'keeps failing',
       'image: bad, deploy: {restart_policy: {delay: 1s}}',
-      /^1 s_web: 0 out of 1/,
+      /^1 Stack s: s_web.1 failed/,
       ['failing', 'tasks-failing'],
     ],
     [
       'is not restarted',
       `image: bad, deploy: {${never}}`,
-      /^1 s_web: .* is not restarted/,
+      /^1 Stack s: s_web: .* is not restarted/,
       ['failed', 'service-failed'],
     ],
     [
       'is not restarted on any node',
       `image: bad, deploy: {mode: global, ${never}}`,
-      /^1 s_web: .* is not restarted/,
+      /^1 Stack s: s_web: .* is not restarted/,
       ['failed', 'service-failed'],
     ],
     [
       'fits no node',
       'image: web, deploy: {placement: {constraints: [node.id==x]}}',
-      /^1 No node can run s_web/,
+      /^1 Stack s: No node can run s_web/,
       ['waiting', 'tasks-waiting'],
     ],
   ] as const) {
@@ -235,8 +235,9 @@ describe('what is up, and what needs attention', () => {
     const update = await shoal(
       'service update -q --update-failure-action pause --no-resolve-image --image bad s_web'.split(' '),
     );
-    assert.match(`${update.code} ${update.err}`, /^1 service update paused/);
-    assert.deepEqual(await agreedStatus(dashboard), ['failing', 'tasks-failing', 'update-paused']);
+    assert.match(`${update.code} ${update.err}`, /^1 service update failed: s_web/);
+    world.pass(10_000);
+    assert.deepEqual(await agreedStatus(dashboard), ['running', 'update-paused']);
     assert.equal((await shoal(['service', 'rollback', '-q', 's_web'])).code, 0);
     assert.deepEqual(await agreedStatus(dashboard), ['running']);
     world.setNodeState('node2', 'down');
@@ -367,7 +368,7 @@ describe('what is up, and what needs attention', () => {
     await start(0);
     const { code, err } = await deploy('image: bad, deploy: {restart_policy: {delay: 1s}}');
     assert.equal(code, 1);
-    assert.match(err, /^s_web: 0 out of 1 tasks: a task keeps failing, .* --task-history-limit 5\n/);
+    assert.match(err, /^Stack s: s_web: a task keeps failing, .* --task-history-limit 5\n/);
     assert.deepEqual(await agreedStatus(openDashboard()), ['failing', 'tasks-failing']);
   });
 

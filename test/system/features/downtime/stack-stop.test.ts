@@ -144,9 +144,10 @@ describe('planned downtime of a stack', () => {
     await cluster.deploy('1', routed());
     await cluster.deploy('2', routed());
     await cluster.change('service scale -d shop_web=2', 5);
-    assert.equal(cluster.store.byName('Service', 'shop_web')!.Release!.State, 'open');
+    const isWatched = () => Boolean(cluster.store.byName('Service', 'shop_web')!.OpenRelease);
+    assert.equal(isWatched(), true);
     await run('stack stop shop');
-    assert.equal(cluster.store.byName('Service', 'shop_web')!.Release!.State, 'settled');
+    assert.equal(isWatched(), false);
     await run('stack start shop');
     cluster.report({ State: 'failed' });
     cluster.pass(30);

@@ -88,7 +88,8 @@ describe('a service that follows its image', () => {
       const [{ service, store, clock }, image] = [cluster, cluster.push('1.0.1')];
       const asked = complete('ServiceSpec', withImageNamed(service.Spec!, image));
       const update = { view: store, now: clock.now(), before: service, given: asked };
-      const compared = (one: Service) => complete('Service', { ...one, FollowedImage: null, BackgroundWrites: null });
+      const compared = (one: Service) =>
+        complete('Service', { ...one, FollowedImage: null, BackgroundWrites: null, OpenRelease: undefined });
       assert.deepEqual(compared(updatedService({ ...update, isAutomatic: true })), compared(updatedService(update)));
     });
   }

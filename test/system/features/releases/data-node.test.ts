@@ -47,7 +47,10 @@ describe('a release that the node with its data cannot run', () => {
       await fillNode(source);
       const old = running();
       const text = await cluster.exits(1, file('2', large, neighbour('2G'), source));
-      assert.match(text, /shop_web: rolled back: .*insufficient resources on the node that has the data of shop_web/);
+      assert.match(
+        text,
+        /was rolled back: No node can run shop_web: insufficient resources on the node that has the data of shop_web/,
+      );
       assert.deepEqual([state(), running()], ['1 rollback_completed', old]);
       assert.doesNotMatch(text + (await cluster.shoal('status')).out, /--start-empty/);
     });
@@ -88,13 +91,13 @@ describe('a release that the node with its data cannot run', () => {
     assert.equal(state(), '1 rollback_completed');
   });
 
-  it('waits together with a job that is too large, so that the job never migrates the previous version later', async () => {
+  it('ends a job that is too large, so that it never migrates the previous version later', async () => {
     await fillNode();
     const job = `migrate: {image: "${cluster.push('migrate')}", volumes: ["data:/data"], ${large}}`;
     await cluster.change(`${file('2', afterJob, `${neighbour('2G')}, ${job}`)} -d`, 60);
-    assert.equal(state(), '2 updating');
     await cluster.change('service rm shop_cache');
-    assert.equal(state(), '2 completed');
+    const placed = [...cluster.store.list('Task')].filter((task) => task.ServiceName === 'shop_migrate' && task.NodeID);
+    assert.deepEqual([state(), placed], ['1 rollback_completed', []]);
   });
 
   for (const [reserved, size, meanwhile, finalState] of [

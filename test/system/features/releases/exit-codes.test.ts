@@ -115,7 +115,7 @@ describe('a command that waits for a release', () => {
     const web = (tag: string) => file(service('web', tag));
     await deploy(service('web', '1'));
     const text = await waitDuring(web('2'), () => web('3'));
-    assert.match(text, /^1 Deployment 2 was superseded before it finished: deployment 3 has changed shop_web/);
+    assert.match(text, /^1 Deployment 2 was superseded before it finished: a later change has replaced/);
     assert.equal(cluster.build, '3');
     assert.match((await cluster.shoal(/: shoal (.*)\n$/.exec(text)![1]!)).out, /^2 .*superseded/m);
     assert.match(await waitDuring(web('4'), () => 'stack rollback shop'), /^1 Deployment 4 was superseded/);
@@ -128,17 +128,17 @@ describe('a command that waits for a release', () => {
     assert.equal(await waitDuring(both('3', 'w1'), () => both('3', 'w2')), '0 ');
   });
 
-  it('fails if no node can run it, once the services of its build are back', async () => {
+  it('fails if no node can run it, once all its services are back', async () => {
     await deploy(service('web', '1'), service('worker', '1'));
     const text = await cluster.exits(1, file(service('web', '2', huge), service('worker', '2')));
-    assert.match(text, /shop_web: rolled back: a task that no node can run: .*insufficient/);
+    assert.match(text, /was rolled back: No node can run shop_web: .*insufficient/);
     assert.match(text, /shop_worker now runs 1 task of the previous version/);
   });
 
   it('fails if no node can run a new service', async () => {
     const text = await cluster.exits(1, file(service('db', '1', huge), service('web', '1', 'depends_on: [db]')));
-    assert.match(text, /No node can run shop_db now.\n.*insufficient.*shop_db has no ready task/s);
-    assert.match(await cluster.exits(1, 'service update --env-add A=1 shop_db'), /keeps waiting for a node/);
+    assert.match(text, /No node can run shop_db: .*insufficient.*shop_db has no ready task/s);
+    assert.match(await cluster.exits(1, 'service update --env-add A=1 shop_db'), /No node can run shop_db/);
   });
 
   it('says what it was waiting for when its time is over', async () => {
@@ -153,7 +153,7 @@ describe('a command that waits for a release', () => {
     const { code, err } = await cluster.wait(file(web('2')), () => {
       if (runningOf('2')) cluster.report({ State: 'failed', Listening: { Ports: [80] } });
     });
-    assert.match(`${code} ${err}`, /^1 .*shop_web: paused: .*may have migrated it/s);
+    assert.match(`${code} ${err}`, /^1 .*shop_web stays, because it may have changed the files in \/data/s);
     await cluster.followAdvice(/If the previous version can read.*/.exec(err)![0]);
     assert.equal(cluster.build, '1');
   });
@@ -163,13 +163,13 @@ describe('a command that waits for a release', () => {
     ['bad', 'deploy: {mode: replicated-job}'],
     ['other', huge],
   ] as const) {
-    it(`only warns of an unchanged service that was already broken: ${settings}`, async () => {
+    it(`does not wait for an unchanged service that was already broken: ${settings}`, async () => {
       const other = service('other', tag, settings);
       await deploy(service('web', '1'), other);
-      const text = await cluster.exits(0, file(service('web', '2'), other));
-      assert.match(await cluster.change(/already was not working.*: shoal (.*)/.exec(text)![1]!), /shop_other/);
-      cluster.pass(5);
-      assert.equal((await cluster.history()).at(-1), 'unknown');
+      await cluster.exits(0, file(service('web', '2'), other));
+      cluster.pass(30);
+      assert.deepEqual([cluster.build, (await cluster.history()).at(-1)], ['2', 'succeeded']);
+      assert.match((await cluster.shoal('status')).out, /shop_other/);
       await cluster.exits(1, file(service('web', '2'), other));
     });
   }

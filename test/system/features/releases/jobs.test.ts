@@ -30,8 +30,8 @@ describe('the migration job of a release', () => {
     const old = running();
     for (const runs of [1, 2]) {
       const text = await cluster.exits(1, file('bad', '2'));
-      assert.match(text, /shop_web: rolled back: the failure of job shop_migrate.*\n.*1 task of the previous version/);
-      assert.equal(text.match(/is not restarted/g)!.length, 1, text);
+      assert.match(text, /Stack shop was rolled back: shop_migrate: .*\n.*1 task of the previous version/);
+      assert.equal(text.match(/a job runs once/g)!.length, 1, text);
       cluster.pass(30);
       assert.deepEqual([runsOf('bad'), running()], [runs, old]);
     }
@@ -73,10 +73,13 @@ describe('the migration job of a release', () => {
         return cluster.deployment(`services: {${services}}`);
       };
       const state = () => [serving(), hasMigrated('job2'), running('worker').length];
-      assert.match(await cluster.exits(1, second()), /shop_web: rolled back: a task that no node can run/);
+      assert.match(
+        await cluster.exits(1, second()),
+        /No node can run shop_migrate: .* shop_worker has no earlier version/,
+      );
       await cluster.change('node update --label-add role=db node1', 30);
       assert.deepEqual(state(), ['1', false, 0]);
-      assert.match((await cluster.shoal('status')).out, /failed before a node could run it.*deploy the stack again/s);
+      assert.match((await cluster.shoal('status')).out, /No node can run shop_migrate.*deploy the stack again/s);
       await cluster.exits(0, second());
       assert.deepEqual(state(), ['2', true, 1]);
     });
@@ -91,7 +94,7 @@ describe('the migration job of a release', () => {
       `web: {${image('2')}, depends_on: {${dependencies}}}`,
     ];
     const text = await cluster.exits(1, cluster.deployment(`services: {${services}}`));
-    assert.match(text, /rolled back: the failure of job shop_other/);
+    assert.match(text, /was rolled back: shop_other: /);
     await cluster.change('node update --label-add role=db node1', 30);
     assert.deepEqual([serving(), hasMigrated('job2')], ['1', false]);
   });
@@ -301,6 +304,7 @@ describe('the migration job of a release', () => {
     assert.deepEqual([serving(), running('migrate').length], ['1', 1], 'a run that has begun goes on');
     await release('2');
     assert.deepEqual([serving(), runsOf('job2')], ['1', 2]);
+    assert.match((await cluster.shoal('stack ps --no-trunc shop')).out, /waits for .*shop_migrate/);
   });
 
   it('that has failed holds up no rollback of a service or of the stack', async () => {

@@ -25,6 +25,13 @@ describe('a release that fails after its deployment has succeeded', () => {
     assert.deepEqual(await cluster.history(), ['succeeded', 'succeeded']);
   }
 
+  function crashTwice(): void {
+    for (const seconds of [30, 60]) {
+      cluster.end(cluster.running()[0]!);
+      cluster.visit(seconds);
+    }
+  }
+
   it('shows in history, status and notifications, and is skipped by rollbacks', async () => {
     await release(failsLater);
     const { store, clock } = cluster;
@@ -36,21 +43,21 @@ describe('a release that fails after its deployment has succeeded', () => {
       /rolled back due to a high error rate: \d+ of \d+ requests failed, compared with 0 of/,
     );
     const told = advanceFeed(store, receiver, null, clock.now())!.Queued.map((one) => `${one.State} ${one.Reason}`);
-    assert.match(told.join('\n'), /^failed shop_web was rolled back: a high error rate.*$/);
+    assert.match(told.join('\n'), /^failed rolled back: shop_web: a high error rate.*$/);
     await cluster.change('stack rollback -d shop');
     assert.match(cluster.state, /^1 /);
     await cluster.ship('3');
     cluster.visit(20);
     await cluster.change('stack rollback -d shop');
-    assert.equal(cluster.state, '1 settled');
+    assert.equal(cluster.state, '1 watching');
   });
 
   itInFull('fails every deployment that contains it, and none that follows its rollback', async () => {
     const cache = (tag: string) => `cache: {image: "${cluster.push(tag)}"}`;
     await release({ exitsAfter_s: 40 });
     await cluster.ship('2', { exitsAfter_s: 40 }, routed('replicas: 2'), cache('cache1'));
-    cluster.visit(60);
-    assert.match(await cluster.change('stack rollback --dry-run shop'), /Skipping deployment 2: failed.*rolled back/);
+    cluster.visit(200);
+    assert.match(await cluster.change('stack rollback --dry-run shop'), /Skipping deployment 2: failed .shop_web/);
     await cluster.ship('1', {}, routed('replicas: 2'), cache('cache2'));
     cluster.visit(20);
     cluster.changeLeader();
@@ -61,8 +68,7 @@ describe('a release that fails after its deployment has succeeded', () => {
   itInFull('leaves the history alone if it came from "service update"', async () => {
     await release({});
     await cluster.change('service update -d --env-add A=1 shop_web', 20);
-    cluster.end(cluster.running()[0]!);
-    cluster.visit(30);
+    crashTwice();
     assert.deepEqual([cluster.state, await cluster.history()], ['2 rolled-back', ['succeeded', 'succeeded']]);
   });
 
@@ -73,20 +79,19 @@ describe('a release that fails after its deployment has succeeded', () => {
     cluster.push('latest', '2');
     cluster.ask();
     cluster.visit(40);
-    cluster.end(cluster.running()[0]!);
-    cluster.visit(60);
+    crashTwice();
     assert.deepEqual([cluster.state, await cluster.history()], ['1 rolled-back', ['succeeded', 'failed']]);
   });
 
   for (const [how, program] of Object.entries({ 'fails requests': failsLater, crashes: { exitsAfter_s: 40 } }))
     itInFull(`is paused and recorded as failed if it has served on its data and ${how}`, async () => {
       await release(program, `volumes: ["/srv/data:/data"], ${routed()}`);
-      cluster.visit(50);
+      cluster.visit(200, () => cluster.isDecided);
       assert.deepEqual([cluster.state, await cluster.history()], ['2 failed', ['succeeded', 'failed']]);
       assert.match(await status(), /may have migrated the data in \/data/);
       if (program === failsLater) assert.match(await status(), /not up: shop_web \(failing\)/);
       await cluster.change('stack rollback -d shop');
-      assert.deepEqual([cluster.state, await cluster.history()], ['1 settled', ['succeeded', 'failed', 'succeeded']]);
+      assert.deepEqual([cluster.state, await cluster.history()], ['1 watching', ['succeeded', 'failed', 'succeeded']]);
     });
 
   it('is green in no view while a proxy reports that its requests fail, but counts as up with older defaults', async () => {

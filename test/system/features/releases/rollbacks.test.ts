@@ -1,7 +1,5 @@
 import assert from 'node:assert/strict';
 import { toJSON } from '../../../../src/model/encoding/message-json.js';
-import { explained, reason } from '../../../../src/model/reasons/reasons.js';
-import { withFailedRelease } from '../../../../src/model/service/release.js';
 import { ReleasingCluster } from '../../../helpers/deployments/releasing-cluster.js';
 import { app } from '../../../helpers/image-updates/following-cluster.js';
 
@@ -40,7 +38,7 @@ describe('a release of a stack', () => {
   const plans: [string, RegExp][] = [
     [routed(), /start-first, because it has an HTTP route and no writable data\n *on failure: rollback\n/],
     ['', /stop-first, because it has no HTTP route\n *on failure: rollback\n/],
-    [withData, /stop-first, because it writes data to \/data\n.*pause if the new version may have migrated/],
+    [withData, /stop-first, because it writes data to \/data\n.*pause if the new version has changed/],
     [
       routed('update_config: {order: stop-first, failure_action: pause}'),
       /stop-first, because update_config.*\n.*pause/,
@@ -65,7 +63,8 @@ describe('a release of a stack', () => {
     Spec!.TaskTemplate!.ContainerSpec!.Image = cluster.push('bad');
     await cluster.api.call('POST', `/services/shop_web/update?version=${Version!.Index}`, toJSON('ServiceSpec', Spec!));
     cluster.pass(30);
-    assert.deepEqual([state(), running()], ['bad paused', []]);
+    const builds = running().map((id) => cluster.buildOf({ TaskTemplate: cluster.store.get('Task', id)!.Spec }));
+    assert.deepEqual([state(), builds], ['bad paused', ['1']]);
   });
 
   for (const [config, flags, expected] of [
@@ -109,7 +108,7 @@ describe('a release of a stack', () => {
     });
   }
 
-  it('takes the services and scheduled jobs of the same build back with it, and no others', async () => {
+  it('takes all services and scheduled jobs that it has changed back with it', async () => {
     const deploy = (tag: string, other: string, web = '') => {
       const [image, own] = [tag, other].map((one) => `image: "${cluster.push(one)}"`);
       const nightly = `nightly: {${image}, deploy: {labels: {shoal.schedule: "0 3 * * *"}}}`;
@@ -119,44 +118,17 @@ describe('a release of a stack', () => {
     await deploy('1', 'cache1');
     await deploy('2', 'cache2', 'mem_reservation: 512G');
     const builds = ['web', 'worker', 'nightly', 'cache'].map((name) => cluster.buildOf(stored(name).Spec));
-    assert.deepEqual(builds, ['1', '1', '1', 'cache2']);
+    assert.deepEqual(builds, ['1', '1', '1', 'cache1']);
     assert.equal([...cluster.store.tasksOfService(stored('nightly').ID)].length, 0);
-    assert.match(await status(), /due to the rollback of shop_web, which runs the same build/);
-  });
-
-  it('takes a service back that names the image which it builds', async () => {
-    for (const [tag, web] of [
-      ['1', ''],
-      ['2', 'mem_reservation: 512G'],
-    ] as const) {
-      const [image] = cluster.push(tag).split('@');
-      const services = `web: {image: "${image}@sha256:${tag.repeat(64)}", ${web}}, worker: {image: "${image}"}`;
-      await cluster.change(`${cluster.deployment(`services: {${services}}`)} -d --resolve-image=never`, 40);
-    }
-    assert.notEqual(stored().Release!.Build, stored('worker').Release!.Build);
-    assert.equal(stored('worker').UpdateStatus?.State, 'rollback_completed');
-  });
-
-  it('that has worked for hours stays when a worker of its build fails at its first start', async () => {
-    for (const tag of ['1', '2']) {
-      const image = `image: "${cluster.push(tag)}"`;
-      const services = `web: {${image}}, worker: {${image}, deploy: {replicas: 0}}`;
-      await cluster.change(`${cluster.deployment(`services: {${services}}`)} -d`, 330);
-    }
-    cluster.clock.skip(7_200_000);
-    await cluster.change('service scale -d shop_worker=1', 5);
-    const Service = withFailedRelease(stored('worker'), explained('a crash', reason('task-failed', { task: '' })));
-    cluster.api.backend.commit({ Operations: [{ Action: 'update', Service }] });
-    cluster.pass(30);
-    assert.deepEqual([state(), cluster.buildOf(stored('worker').Spec)], ['2 completed', '1']);
+    assert.match(await status(), /due to the failure of shop_web in the same release/);
   });
 
   it('that was paused still has to prove itself when scaling resumes it', async () => {
     for (const tag of ['1', 'bad']) await cluster.deploy(tag, routed('update_config: {failure_action: pause}'));
     await cluster.change('service scale -d shop_web=2', 60);
     assert.deepEqual(
-      [stored().Release?.State, cluster.buildOf(stored().PreviousSpec), running().length],
-      ['open', '1', 1],
+      [await cluster.history(), cluster.buildOf(stored().PreviousSpec), running().length],
+      [['succeeded', 'failed'], '1', 1],
     );
   });
 
@@ -166,7 +138,7 @@ describe('a release of a stack', () => {
   ] as const)
     it(`that exits at once is ${what}`, async () => {
       await cluster.deploy('1', withData);
-      await cluster.deploy('2', withData, 2);
+      await cluster.deploy('2', withData, 1);
       cluster.report({ State: 'failed', ...report });
       cluster.pass(30);
       assert.equal(state(), expected);
@@ -181,7 +153,7 @@ describe('a release of a stack', () => {
 
   it('that has served on its data is left to the owner, also after a failed fix', async () => {
     await cluster.deploy('1', withData);
-    await cluster.deploy('2', withData, 2);
+    await cluster.deploy('2', withData, 1);
     cluster.report({ State: 'failed', Listening: { Ports: [80] } });
     cluster.pass(10);
     assert.equal(state(), '2 paused');

@@ -21,7 +21,7 @@ describe('the watch of a release', () => {
   const runsBadApp = () =>
     cluster.running('app').some(({ Spec }) => cluster.buildOf({ TaskTemplate: Spec }) === 'app2');
   function outcome(): string {
-    cluster.visit(400, () => !/open|failing/.test(cluster.state));
+    cluster.visit(400, () => cluster.isDecided);
     return cluster.state;
   }
 
@@ -32,7 +32,7 @@ describe('the watch of a release', () => {
     cluster.visit(10);
     assert.match(await inspect(), /being watched for failures \(.* minutes left\)/);
     cluster.visit(340);
-    assert.deepEqual([cluster.state, isUpToDate(cluster.stored(), Index)], ['2 settled', true]);
+    assert.deepEqual([cluster.state, isUpToDate(cluster.stored(), Index)], ['2 succeeded', true]);
     assert.doesNotMatch(await inspect(), /watched/);
   });
 
@@ -40,20 +40,22 @@ describe('the watch of a release', () => {
     await release(failsHalf, routed(), failsHalf);
     cluster.visit(8);
     cluster.restartDaemon();
-    assert.equal(outcome(), '2 settled');
+    assert.equal(outcome(), '2 succeeded');
   });
 
   const config = (text: string) => routed(`update_config: {${text}}`);
   const cases: [string, Parameters<typeof release>, string][] = [
     ['rolls back a site that fails 15 % of its requests', [{ errors: () => 0.15 }], '1 rolled-back'],
     ['rolls back a site that exits with 0', [{ ...crashes, exitState: 'complete' }], '1 rolled-back'],
+    ['keeps a site that crashes once', [{ exitsAfter_s: 200 }], '2 succeeded'],
+    ['keeps a site whose previous version fails the same requests', [failsHalf, routed(), failsHalf], '2 succeeded'],
     ['rolls back a worker that keeps crashing', [crashes, ''], '1 rolled-back'],
-    ['keeps a worker that crashes once', [{ exitsAfter_s: 200 }, ''], '2 settled'],
-    ['keeps a worker that exits with 0', [{ ...crashes, exitState: 'complete' }, ''], '2 settled'],
-    ['keeps a worker that crashed as often before', [crashes, '', crashes], '2 settled'],
-    ['ends with a stated monitoring period', [crashes, config('monitor: 20s')], '2 settled'],
+    ['keeps a worker that crashes once', [{ exitsAfter_s: 200 }, ''], '2 succeeded'],
+    ['keeps a worker that exits with 0', [{ ...crashes, exitState: 'complete' }, ''], '2 succeeded'],
+    ['keeps a worker that crashed as often before', [crashes, '', crashes], '2 succeeded'],
+    ['ends with a stated monitoring period', [crashes, config('monitor: 20s')], '2 succeeded'],
     ['counts requests during a stated monitoring period', [failsHalf, config('monitor: 60s')], '1 rolled-back'],
-    ['obeys max_failure_ratio', [{ ...crashes, ...failsHalf }, config('max_failure_ratio: 1')], '2 settled'],
+    ['obeys max_failure_ratio', [{ ...crashes, ...failsHalf }, config('max_failure_ratio: 1')], '2 succeeded'],
     ['obeys failure_action: pause', [failsHalf, config('failure_action: pause')], '2 failed'],
   ];
   for (const [title, given, expected] of cases)
@@ -63,7 +65,7 @@ describe('the watch of a release', () => {
     });
 
   for (const [requestsPerSecond, expected] of [
-    [0.03, '2 settled'],
+    [0.03, '2 succeeded'],
     [0.5, '1 rolled-back'],
   ] as const)
     itInFull(`needs more than a handful of failed requests: ${requestsPerSecond} a second`, async () => {
@@ -77,37 +79,76 @@ describe('the watch of a release', () => {
     cluster.visit(10);
     cluster.visitWithoutDatabase(40);
     cluster.visit(45);
-    assert.equal(cluster.state, '2 open');
+    assert.equal(cluster.state, '2 rolling');
     assert.deepEqual([outcome(), cluster.started.filter((build) => build === '2').length], ['1 rolled-back', 1]);
   });
 
-  it('excuses errors and crashes while a server outside the cluster is down, but not those that follow', async () => {
-    await release({});
-    cluster.visit(20);
-    cluster.visitWithoutDatabase(8);
-    cluster.hasServerOutage = true;
-    for (let crashes = 0; crashes < 3; crashes++) {
-      cluster.end(cluster.running()[0]!);
-      cluster.visitWithoutDatabase(30);
-    }
-    assert.equal(cluster.state, '2 open');
-    cluster.hasServerOutage = false;
-    cluster.visitWithoutDatabase(30);
-    assert.equal(cluster.state, '1 rolled-back');
+  for (const settings of [routed(), routed('replicas: 3'), routed('update_config: {order: stop-first}')])
+    it(`keeps a release through the outage of a database outside the cluster, but not through its own errors: ${settings}`, async () => {
+      let errors = 0;
+      await release({ errors: () => errors }, settings);
+      cluster.visit(20);
+      cluster.visitWithoutDatabase(60);
+      assert.match((await cluster.shoal('status')).out, /requests failed.*previous version does no better/s);
+      cluster.visit(45);
+      assert.deepEqual([cluster.state, new Set(cluster.builds())], ['2 watching', new Set('2')]);
+      assert.deepEqual(await cluster.history(), ['succeeded', 'succeeded']);
+      errors = 0.5;
+      assert.equal(outcome(), '1 rolled-back');
+    });
+
+  it('gives no task up for a previous version that refuses the migrated schema', async () => {
+    let isMigrated = false;
+    await release({ errors: (age_s) => Number(age_s > 20 && age_s < 45) }, routed(), { exits: () => isMigrated });
+    cluster.visit(10);
+    isMigrated = true;
+    const tasks = cluster.running().map(({ ID }) => ID);
+    assert.equal(outcome(), '2 succeeded');
+    assert.deepEqual(
+      [cluster.started.filter((one) => one === '1').length > 1, cluster.running().map(({ ID }) => ID)],
+      [true, tasks],
+    );
   });
 
-  itInFull('begins once a service without tasks gets one', async () => {
-    await release(failsHalf, routed('replicas: 0'));
-    assert.equal(outcome(), '2 open');
-    await cluster.change('service scale -d shop_web=1', 0);
-    assert.equal(outcome(), '1 rolled-back');
+  it('puts a worker back whose previous version crashes too', async () => {
+    const exits = () => cluster.isDatabaseDown;
+    await release({ exits }, '', { exits });
+    cluster.visit(20);
+    cluster.visitWithoutDatabase(90);
+    assert.deepEqual([outcome(), cluster.builds()], ['2 succeeded', ['2']]);
+  });
+
+  for (const [when, isDue] of [
+    ['watched', () => cluster.state === '2 watching'],
+    ['compared', () => cluster.state === '1 comparing'],
+  ] as const)
+    it(`ends when the owner accepts a release that is being ${when}`, async () => {
+      await release(failsHalf);
+      cluster.visit(60, isDue);
+      await cluster.change('stack accept shop', 0);
+      cluster.visit(60);
+      assert.deepEqual([cluster.state, cluster.builds()], ['2 succeeded', ['2']]);
+      assert.match((await cluster.shoal('stack accept shop')).err, /no release that is watched/);
+    });
+
+  it('is awaited with --wait-watch', async () => {
+    await cluster.ship('1');
+    cluster.visit(30);
+    await cluster.ship('2', crashes);
+    const line = `stack deploy -c ${cluster.api.folder}/compose.yml --wait-watch shop`;
+    const { code, err } = await cluster.wait(line, () => cluster.visit(2));
+    assert.deepEqual([code, /was rolled back: shop_web\.1/.test(err)], [1, true], err);
   });
 
   itInFull('does not blame a change that replaced no task', async () => {
-    await cluster.ship('1', crashes);
-    cluster.visit(30);
+    await cluster.ship('1', { exitsAfter_s: 320 });
+    cluster.visit(310);
     await cluster.change('service update -d --label-add a=b shop_web', 0);
-    assert.equal(outcome(), '1 settled');
+    for (let count = 0; count < 3; count++) {
+      cluster.visit(30);
+      cluster.end(cluster.running()[0]!);
+    }
+    assert.equal(outcome(), '1 succeeded');
   });
 
   it('continues after changes of labels and replicas, which its rollback keeps', async () => {
@@ -126,14 +167,14 @@ describe('the watch of a release', () => {
     ['keeps a server that the failing routed service does not depend on', 0, '1', ['1', 'app2'], 'depends_on: [db], '],
     ['rolls back a server behind the routed service when requests begin to fail', 0, '1', ['1', 'app1']],
     ['keeps a server behind a routed service that failed as often before', 0.5, '1', ['1', 'app2']],
-    ['keeps a server behind a routed service whose own release fails', 0, '2', ['1', 'app2']],
+    ['rolls back both servers of one release if the requests to the first fail', 0, '2', ['1', 'app1']],
   ] as const)
     itInFull(title, async () => {
       const backend = (build: string) => `app: {image: "${cluster.push(build)}"}`;
       await cluster.ship('1', { errors: () => before }, more + routed(), backend('app1'));
       cluster.visit(30);
       cluster.report({ State: 'running', Listening: { Ports: [8000] } }, 'shop_app');
-      await cluster.ship(web, failsHalf, more + routed(), backend('app2'));
+      await cluster.ship(web, { errors: () => (runsBadApp() ? 0.5 : before) }, more + routed(), backend('app2'));
       cluster.visit(70);
       assert.deepEqual(
         ['web', 'app'].map((name) => cluster.buildOf(cluster.stored(name).Spec)),
@@ -142,12 +183,8 @@ describe('the watch of a release', () => {
     });
 
   for (const [title, port, expected] of [
-    [
-      'fails the release of a server with uploads behind the routed service when requests begin to fail',
-      8000,
-      'failed',
-    ],
-    ['does not blame the release of a database for requests that fail while it loads its data', 5432, 'open'],
+    ['fails the release of a server with data behind the routed service when requests begin to fail', 8000, 'failed'],
+    ['does not blame the release of a database for requests that fail while it loads its data', 5432, 'watching'],
   ] as const)
     itInFull(title, async () => {
       for (const [build, program] of [
@@ -162,12 +199,9 @@ describe('the watch of a release', () => {
         );
         cluster.visit(5);
         cluster.report({ State: 'running', Listening: { Ports: [port] } }, 'shop_app');
-        cluster.visit(70);
+        cluster.visit(150);
       }
-      assert.equal(cluster.stored('app').Release!.State, 'open', 'any server has time to load its data');
-      await cluster.change('service scale -d shop_app=2', 0); // clears the status of its update
-      cluster.visit(120);
-      assert.equal(cluster.stored('app').Release!.State, expected);
+      assert.equal(cluster.releaseOf('app')!.Phase, expected);
     });
 
   itInFull('blames the later release of a server behind the routed service, and not its own', async () => {
@@ -181,7 +215,7 @@ describe('the watch of a release', () => {
       cluster.report({ State: 'running', Listening: { Ports: [8000] } }, 'shop_app');
       cluster.visit(45);
     }
-    assert.deepEqual([cluster.state, runsBadApp()], ['2 open', false]);
+    assert.deepEqual([cluster.state, runsBadApp()], ['2 watching', false]);
   });
 
   itInFull('blames only the later of two releases of servers behind the routed service', async () => {
@@ -197,7 +231,7 @@ describe('the watch of a release', () => {
         cluster.report({ State: 'running', Listening: { Ports: [8000] } }, name);
       cluster.visit(45);
     }
-    assert.deepEqual([cluster.stored('store').Release!.State, runsBadApp()], ['open', false]);
+    assert.deepEqual([cluster.releaseOf('store')!.Phase, runsBadApp()], ['watching', false]);
   });
 
   itInFull('notices a crash without a task history', async () => {
@@ -206,14 +240,17 @@ describe('the watch of a release', () => {
     assert.equal(outcome(), '1 rolled-back');
   });
 
-  itInFull('excuses the outage of a database outside the stack, but not its endless crash loop', async () => {
-    await cluster.change(`service create -d --name pg -p 5432:5432 --mount src=pg,dst=/pg ${cluster.push('pg')}`, 5);
-    await release({ errors: (age_s) => (age_s > 120 ? 0.5 : 0) });
-    cluster.visit(20);
-    await cluster.change('service scale -d pg=0', 0);
-    cluster.visitWithoutDatabase(60);
-    assert.equal(cluster.state, '2 open');
-    await cluster.change(`service update -d --replicas 1 --image ${cluster.push('bad')} pg`, 0);
-    assert.equal(outcome(), '1 rolled-back');
-  });
+  itInFull(
+    'keeps a release through the outage of a database outside the stack, but not through its own errors',
+    async () => {
+      await cluster.change(`service create -d --name pg -p 5432:5432 --mount src=pg,dst=/pg ${cluster.push('pg')}`, 5);
+      await release({ errors: (age_s) => (age_s > 160 ? 0.5 : 0) });
+      cluster.visit(20);
+      await cluster.change('service scale -d pg=0', 0);
+      cluster.visitWithoutDatabase(60);
+      assert.equal(cluster.state, '2 watching');
+      await cluster.change(`service update -d --replicas 1 --image ${cluster.push('bad')} pg`, 0);
+      assert.equal(outcome(), '1 rolled-back');
+    },
+  );
 });

@@ -38,7 +38,10 @@ describe('a volume of a stack that no node has', () => {
       /not running after 6\d seconds/,
     );
     const elsewhere = 'deploy: {placement: {constraints: [node.hostname==node1]}}';
-    assert.match((await cluster.wait(withExternal('outer', elsewhere))).err, /^shop_web: .*external volume outer/m);
+    assert.match(
+      (await cluster.wait(withExternal('outer', elsewhere))).err,
+      /^Stack shop: shop_web: .*external volume outer/m,
+    );
   });
 
   it('stays external through updates and rollbacks', async () => {

@@ -9,8 +9,8 @@ describe('the outcome of a deployment', () => {
   });
   afterEach(() => cluster.api.stop());
 
-  it('is pending until its tasks have run for the monitoring period, also under a new leader', async () => {
-    await cluster.deploy('good', '', 3);
+  it('is pending until tasks without evidence have run for two seconds, also under a new leader', async () => {
+    await cluster.deploy('good', '', 1);
     assert.deepEqual(await cluster.history(), ['pending']);
     cluster.changeLeader();
     cluster.pass(5);
@@ -26,7 +26,7 @@ describe('the outcome of a deployment', () => {
       cluster.pass(60);
       assert.match((await cluster.history('{{.Outcome}}')).join(), /^succeeded,failed \(.*shop_web\.1 /);
       assert.doesNotMatch((await cluster.shoal('stack history shop')).err, /To undo/);
-      await cluster.deploy('fixed', settings, 3);
+      await cluster.deploy('fixed', settings, 1);
       assert.deepEqual(await cluster.history(), ['succeeded', 'failed', 'pending']);
       cluster.pass(30);
       assert.deepEqual(await cluster.history(), ['succeeded', 'failed', 'succeeded']);
@@ -42,7 +42,8 @@ describe('the outcome of a deployment', () => {
     };
     const closed = { Closed: [80], Sockets: ['0.0.0.0:3000'] };
     assert.equal(await outcomeWith(closed), 'pending');
-    assert.match(await outcomeWith({ ...closed, WaitedMilliseconds: 25_000 }), /^failed .*listens on 0.0.0.0:3000/);
+    cluster.pass(300);
+    assert.match(await outcomeWith({ ...closed, WaitedMilliseconds: 300_000 }), /^failed .*listens on 0.0.0.0:3000/);
     assert.equal(await outcomeWith({ Ports: [80] }), 'succeeded');
   });
 
@@ -101,38 +102,30 @@ describe('the outcome of a deployment', () => {
     assert.match((await cluster.shoal('route ls')).out, /Failing +no task runs/);
   });
 
-  for (const [Ports, state] of [
-    [[], 'failed'],
-    [[8080], 'succeeded'],
-  ] as const) {
-    it(`is ${state} if its node gives up waiting for an internal port, and finds [${Ports}] instead`, async () => {
-      await cluster.deploy('1');
-      cluster.report({ State: 'running', Listening: { Ports: [80] } });
-      await cluster.deploy('2', '', 2);
-      cluster.report({ State: 'running', Listening: { Ports } });
-      cluster.pass(20);
-      assert.deepEqual(await cluster.history(), ['succeeded', state]);
-    });
-  }
+  it('is succeeded if its tasks listen on another internal port than those before', async () => {
+    await cluster.deploy('1');
+    cluster.report({ State: 'running', Listening: { Ports: [80] } });
+    await cluster.deploy('2', '', 2);
+    cluster.report({ State: 'running', Listening: { Ports: [8080] } });
+    cluster.pass(20);
+    assert.deepEqual(await cluster.history(), ['succeeded', 'succeeded']);
+  });
 
   it('is failed if a job fails', async () => {
     await cluster.deploy('bad', 'restart: "no", deploy: {mode: replicated-job}');
     assert.match((await cluster.history('{{.Outcome}}')).join(), /^failed .*is not restarted/);
   });
 
-  it('is unknown while a service that it left unchanged keeps failing, until that recovers', async () => {
+  it('does not depend on a service that it left unchanged', async () => {
     const web = `web: {image: "${cluster.push('bad')}"}`;
     for (const tag of ['1', '2'])
       await cluster.change(`${cluster.deployment(`services: {${web}, db: {image: "db:${tag}"}}`)} -d`);
-    assert.deepEqual(await cluster.history(), ['failed', 'unknown']);
-    cluster.isBroken = () => false;
-    cluster.pass(60);
     assert.deepEqual(await cluster.history(), ['failed', 'succeeded']);
   });
 
   for (const [age_s, end, state] of [
     [30, 'failed', 'failed'],
-    [30, 'complete', 'failed'],
+    [30, 'complete', 'succeeded'],
     [1_000, 'failed', 'succeeded'],
   ] as const) {
     it(`is ${state} if its tasks end as ${end} again and again, from ${age_s} s on`, async () => {
@@ -161,38 +154,35 @@ describe('the outcome of a deployment', () => {
     assert.deepEqual(await cluster.history(), ['succeeded']);
   });
 
-  it('is unknown until a scheduled job that it changed has run', async () => {
-    await cluster.deploy('good', 'deploy: {labels: {shoal.schedule: "5 * * * *"}}');
-    assert.deepEqual(await cluster.history('{{.Outcome}}'), ['unknown (shop_web has not run yet)']);
-    cluster.pass(300);
+  it('does not depend on a scheduled job that is not due', async () => {
+    await cluster.deploy('bad', 'restart: "no", deploy: {labels: {shoal.schedule: "5 * * * *"}}');
     assert.deepEqual(await cluster.history(), ['succeeded']);
-  });
-
-  it('is failed if the first run of a scheduled job that it changed fails', async () => {
-    await cluster.deploy('bad', 'restart: "no", deploy: {labels: {shoal.schedule: "5 * * * *"}}', 330);
-    assert.match((await cluster.history('{{.Outcome}}')).join(), /^failed \(shop_web: /);
+    cluster.pass(330);
+    assert.deepEqual(await cluster.history(), ['succeeded']);
+    assert.match((await cluster.shoal('status')).out, /shop_web/);
   });
 
   for (const [tag, state] of [
     ['good', 'succeeded'],
     ['bad', 'failed'],
   ] as const) {
-    it(`is unknown while a service that it changed is idle, and ${state} once a ${tag} release wakes`, async () => {
+    it(`is ${state} once a ${tag} release of an idle service is woken, however late`, async () => {
       const labels =
         'shoal.scale.min: "0", shoal.scale.max: "1", shoal.scale.connections: "9", shoal.scale.down-delay: 5s';
       const idle = `ports: ["80:80"], deploy: {labels: {${labels}}}`;
       cluster.load = { ...cluster.load, openConnections: 0 };
       await cluster.deploy('1', idle, 600);
-      await cluster.deploy(tag, idle);
-      assert.deepEqual(await cluster.history(), ['succeeded', 'unknown']);
+      await cluster.deploy(tag, idle, 600);
+      assert.deepEqual(await cluster.history(), ['succeeded', 'succeeded']);
       cluster.load = { ...cluster.load, openConnections: 1, isAwaited: true };
       cluster.pass(60);
       assert.deepEqual(await cluster.history(), ['succeeded', state]);
+      assert.equal(cluster.build, tag === 'bad' ? '1' : tag);
     });
   }
 
   it('is unknown if an earlier release has stored it, and a rollback to it says so', async () => {
-    await cluster.deploy('old');
+    await cluster.deploy('old', '', 330);
     const [stored] = cluster.store.list('Deployment');
     cluster.api.backend.commit({ Operations: [{ Action: 'update', Deployment: { ...stored, Outcome: null } }] });
     for (const tag of ['bad1', 'bad2']) await cluster.deploy(tag);

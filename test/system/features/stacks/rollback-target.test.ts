@@ -64,9 +64,8 @@ describe('a rollback', () => {
         await release('1', 1_000);
         await breakWorker();
         for (const tag of ['2', 'bad1', '3', 'bad2']) await release(tag);
-        assert.deepEqual(await cluster.history(), ['succeeded', 'unknown', 'failed', 'unknown', 'failed']);
-        const why = cause === 'crashes' ? 'had already stopped working' : 'waits for a node';
-        assert.match(await rollBack(), new RegExp(`unknown \\(shop_worker ${why}\\)`));
+        assert.deepEqual(await cluster.history(), ['succeeded', 'succeeded', 'failed', 'succeeded', 'failed']);
+        await rollBack();
         assert.equal(cluster.buildOf(cluster.store.byName('Service', 'shop_web')!.Spec), '3');
       });
     }
@@ -79,19 +78,11 @@ describe('a rollback', () => {
           `${cluster.deployment(`services: {web: {image: "${cluster.push(tag)}", ${pausing}}, ${worker}}`)} -d`,
           60,
         );
-      assert.match(await rollBack(), /Deployment 3 is not known to have worked.*shop_worker waits for a node/);
+      assert.match(await rollBack(), /to deployment 3\n/);
       assert.equal(cluster.buildOf(cluster.store.byName('Service', 'shop_web')!.Spec), '3');
-      const outcomes = [];
-      for (const isBroken of [true, false]) {
-        cluster.isBroken = () => isBroken;
-        if (isBroken) cluster.report({ State: 'failed' });
-        cluster.pass(90);
-        outcomes.push((await cluster.history()).at(-1));
-      }
-      assert.deepEqual(outcomes, ['failed', 'unknown']);
     });
 
-    it('undoes the failed image update of one service, and keeps the later ones of another', async () => {
+    it('is not needed for the failed image update of one service, which keeps the later ones of another', async () => {
       const following = (tag: string) =>
         `{image: "${cluster.push(tag)}", deploy: {labels: {shoal.image.follow: patch}}}`;
       await cluster.change(
@@ -104,7 +95,6 @@ describe('a rollback', () => {
       cluster.push('2.0.2');
       cluster.ask();
       cluster.pass(60);
-      await rollBack();
       const builds = ['shop_web', 'shop_db'].map((name) =>
         cluster.buildOf(cluster.store.byName('Service', name)!.Spec),
       );
@@ -131,25 +121,6 @@ describe('a rollback', () => {
         assert.equal(cluster.build, expected);
       });
     }
-
-    it('skips releases whose requests mostly fail', async () => {
-      const routed = 'deploy: {labels: {shoal.http.host: shop.test, shoal.http.port: "80"}}';
-      const reportFailing = (Hosts: object[]) => {
-        const { ID, Status, Description } = [...cluster.store.list('Node')][0]!;
-        const Node = { ID, Status, Description: { ...Description, Http: { Failing: { Hosts } } } };
-        cluster.api.backend.commit({ Operations: [{ Action: 'observe', Node }] });
-        cluster.pass(5);
-      };
-      for (const tag of ['good', 'first']) await cluster.deploy(tag, routed);
-      reportFailing([{ ServiceID: cluster.service.ID, Host: 'shop.test' }]);
-      await cluster.deploy('second', routed);
-      assert.match(await rollBack(), /^Skipping deployment 2: failed \(most requests to shop_web fail\)/);
-      reportFailing([]);
-      assert.deepEqual(
-        [cluster.build, await cluster.history()],
-        ['good', ['succeeded', 'failed', 'failed', 'succeeded']],
-      );
-    });
 
     it('takes a superseded deployment only if none has worked', async () => {
       await cluster.deploy('hasty1', '', 0);
@@ -201,19 +172,13 @@ describe('a rollback', () => {
       assert.equal(cluster.build, '1.0.0');
     });
 
-    for (const [flags, expected] of [
-      ['', '1.1.0'],
-      ['--to 2', '1.0.0'],
-    ]) {
-      it(`undoes one that began to crash after its monitoring period, ${flags || 'and only that one'}`, async () => {
-        cluster.isBroken = (image) => image.includes(':1.2.0');
-        cluster.report({ State: 'failed' });
-        cluster.pass(90);
-        await rollBack(flags);
-        cluster.check();
-        assert.equal(cluster.build, expected);
-      });
-    }
+    it('is not needed for one that begins to crash during its watch', async () => {
+      cluster.isBroken = (image) => image.includes(':1.2.0');
+      cluster.report({ State: 'failed' });
+      cluster.pass(90);
+      cluster.check();
+      assert.deepEqual([(await cluster.history()).at(-1), cluster.build], ['failed', '1.1.0']);
+    });
 
     it('is refused if the history has nothing else, and the service has another image by now', async () => {
       const ofUsers = [...cluster.store.list('Deployment')].filter(({ Author }) => Author?.Kind !== 'automatic');
@@ -223,11 +188,10 @@ describe('a rollback', () => {
       assert.match((await cluster.shoal('stack rollback shop')).err, /has no earlier deployment/);
     });
 
-    it('keeps one that has recovered', async () => {
+    it('keeps one that has crashed like the image before it', async () => {
       cluster.isBroken = () => true;
       cluster.report({ State: 'failed' });
       cluster.pass(90);
-      assert.equal((await cluster.history()).at(-1), 'failed');
       cluster.isBroken = () => false;
       cluster.pass(90);
       await rollBack();
@@ -263,16 +227,11 @@ describe('a rollback', () => {
       });
     }
 
-    for (const moment of ['failed', 'ready'])
-      it(`skips a failed update when it is automatic, and the crashing task was ${moment}`, async () => {
-        await update('bad1', '--update-failure-action pause');
-        for (let step = 0; [...cluster.store.list('Task')].at(-1)?.Status?.State !== moment; step++) {
-          assert.ok(step < 1_000, `no task becomes ${moment}`);
-          cluster.pass(0.1);
-        }
-        await update('bad2', '--update-failure-action rollback');
-        assert.deepEqual([cluster.build, cluster.service.UpdateStatus?.State], ['good', 'rollback_completed']);
-      });
+    it('skips a failed update when it is automatic', async () => {
+      await update('bad1', '--update-failure-action pause');
+      await update('bad2', '--update-failure-action rollback');
+      assert.deepEqual([cluster.build, cluster.service.UpdateStatus?.State], ['good', 'rollback_completed']);
+    });
 
     it('skips an update whose tasks never started', async () => {
       await update('stuck', '--constraint-add node.labels.zone==none --update-failure-action pause');
@@ -289,7 +248,7 @@ describe('a rollback', () => {
     });
 
     it('skips no update that was only followed quickly by another', async () => {
-      await update('quick', '', 2);
+      await update('quick', '', 4);
       await update('bad');
       assert.equal(cluster.build, 'quick');
     });

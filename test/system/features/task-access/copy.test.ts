@@ -96,7 +96,10 @@ describe('shoal cp through the API', () => {
   });
 
   it('says when a copy will vanish with the task, or reaches one of several replicas', async () => {
-    assert.match((await cp(local, 'db:/tmp')).err, /^Warning: \/tmp\/dump is not in a volume .* task is replaced\n$/);
+    assert.match(
+      (await cp(local, 'db:/tmp')).err,
+      /^Warning: \/tmp\/dump is not in a volume .* will not have the copy\n$/,
+    );
     assert.match((await cp(local, 'db:/anon')).err, /anonymous volume/);
     for (const path of ['/data', '/link', '/link/sub']) assert.equal((await cp(local, `db:${path}`)).err, '');
     addTask(2);

@@ -272,7 +272,8 @@ describe('the status of a cluster', () => {
     assert.equal(culprit('updating'), '');
     assert.equal(culprit('updating', 'stop-first'), 'Some words.');
     world.setImage('web', 'web:0');
-    assert.equal(culprit('rollback_completed'), 'web.1 of web:1 failed with exit code 3');
+    assert.equal(culprit('rollback_completed', 'task-failed', 'gone'), 'web.1 of web:1 failed with exit code 3');
+    assert.equal(culprit('rollback_completed'), '', 'a user has asked for it');
   });
 
   it('has canaries that have failed or wait for a user, and a service at its maximum', () => {

@@ -24,6 +24,10 @@ export const timeoutFlag = {
   ),
   isShoalOnly: true,
 };
+export const waitWatchFlag = {
+  ...booleanFlag('wait-watch', 'Also wait for the five minutes in which the release can still be rolled back'),
+  isShoalOnly: true,
+};
 const timeout_ms_default = 600_000;
 
 /** Prints what a deployment has done, and waits for its services as the flags say. */
@@ -50,13 +54,12 @@ export async function waitForSteps(
   steps: readonly DeployStep[],
   values: FlagValues,
 ): Promise<void> {
-  const services = steps.filter(
-    ({ Kind, Action, IsAlreadyBroken }) => Kind === 'service' && Action !== 'remove' && !IsAlreadyBroken,
-  );
+  const services = steps.filter(({ Kind, Action }) => Kind === 'service' && Action !== 'remove');
   const idsOf = (some: DeployStep[]) => some.map(({ ID = '' }) => ID);
   await waitForStack(context, stack, idsOf(services), {
     ...waitOptionsOf(values),
     deployment,
+    waitsForWatch: values.get(waitWatchFlag),
     unchanged: new Set(idsOf(services.filter(({ Action }) => Action === 'none'))),
   });
 }

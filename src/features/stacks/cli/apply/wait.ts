@@ -7,21 +7,14 @@ import { oneLine } from '../../../../cli/base/output/table.js';
 import { progressSummary } from '../../../../cli/service/output/convergence.js';
 import { readLogFrames } from '../../../../cli/service/output/log-frames.js';
 import { ProblemPrinter } from '../../../../cli/service/output/problem-printer.js';
-import { outcomeLines, watchLine } from '../../../../cli/service/output/release-lines.js';
+import { isUndecided, outcomeLines, watchLine } from '../../../../cli/service/output/release-lines.js';
 import { getRollouts, nodeWait_ms } from '../../../../cli/service/output/rollouts.js';
 import { maskOutput } from '../../../../model/access/mask-output.js';
-import { failures_max, type Rollout } from '../../../../model/status/rollout.js';
-import { checkNotSuperseded } from './superseded.js';
+import { isOneOf } from '../../../../model/collections.js';
+import { failures_max, type ReleaseProgress, type Rollout, unknownReason } from '../../../../model/status/rollout.js';
 
 /** Less often after a while: a long wait needs no quick answer. */
-const pollInterval_ms = (elapsed_ms: number) => (elapsed_ms < 30_000 ? 300 : 2_000);
-/** While all services run, and only a short monitoring period has to pass. */
-const lastPollInterval_ms = 100;
-const shortMonitor_ms = 5_000;
-/** The leader creates tasks at once. Without any after this time, another program does, later. */
-const firstTask_ms = 3_000;
-/** And this often: on a busy machine the leader is late, as the answers are. */
-const firstTaskLooks = 10;
+const pollInterval_ms = (elapsed_ms: number) => (elapsed_ms < 30_000 ? 150 : 2_000);
 const logLines = 10;
 
 export interface WaitOptions {
@@ -34,11 +27,13 @@ export interface WaitOptions {
   unchanged?: ReadonlySet<string>;
   /** The deployment's number in the stack's history, if it has one. */
   deployment?: number | undefined;
+  /** A release has succeeded only at the end of its watch. */
+  waitsForWatch?: boolean | undefined;
 }
 
 /**
- * Shows the progress of a stack until its services have run for the monitoring period of their updates, and jobs have completed. Ctrl-C stops the display
- * only. Throws `CliError` when an update was rolled back or paused, a task keeps failing or is not restarted, a service was removed, or the time is over, after printing the last lines of the logs.
+ * Shows the progress of a stack until its release has an outcome, or without one, until its services run and its jobs have completed. Ctrl-C stops the
+ * display only. Throws `CliError` if that has failed or the time is over, after printing the last lines of the logs.
  */
 export async function waitForStack(
   context: CommandContext,
@@ -62,7 +57,6 @@ class WatchedService {
   name = '';
   /** The last failure of each slot, and how many it has had since the deployment. Undefined before the first look. */
   failures: Map<string, { at: string; count: number }> | undefined;
-  isRollingBack = false;
   /** Since when (milliseconds of the monotonic clock) it runs as it should, or waits for a node. */
   runningSince: number | undefined;
   unplacedSince: number | undefined;
@@ -71,8 +65,8 @@ class WatchedService {
 }
 
 interface Verdict {
-  /** Only of verified releases: `undoing`, on its way back to the previous one; `dependent`, it waits for another service. */
-  state: 'done' | 'progressing' | 'undoing' | 'dependent' | 'unplaced' | 'failed';
+  /** `dependent`: it waits for another service. */
+  state: 'done' | 'progressing' | 'dependent' | 'unplaced' | 'failed';
   text: string;
   /** Of which the log tells more. */
   failedTask?: { ID: string; Slot: string } | undefined;
@@ -100,54 +94,79 @@ class StackWatcher {
   async run(problems: ProblemPrinter): Promise<void> {
     const { context, options } = this;
     const lines = options.quiet ? silentLines : createProgressLines(context.out);
-    let looks = 0;
+    let { deployment } = options;
     let progress = { ready: 0, at: this.#startedAt };
     for (;;) {
-      const all = await getRollouts(context.client, { stack: this.stack });
+      const all = await getRollouts(context.client, { stack: this.stack, deployment: deployment || undefined });
       const services = all.filter(({ ID }) => this.#services.has(ID));
       const now = context.clock.monotonic();
-      this.#checkNoneRemoved(services);
+      // A deployment that changes nothing shares the outcome of the one that is under way.
+      deployment ||= services.find(({ Release }) => isUndecided(Release))?.Release?.Deployment;
+      const release = deployment
+        ? services.find(({ Release }) => Release?.Deployment === deployment)?.Release
+        : undefined;
+      if (release?.Phase === 'superseded' && !release.Cause)
+        throw new CliError(
+          `Deployment ${deployment} was superseded before it finished: a later change has replaced or removed one of its services. To see what runs now: shoal stack history ${this.stack}`,
+        );
+      if (!release?.Phase) this.#checkNoneRemoved(services);
       const verdicts = services.map((service) => [service.Name, this.#follow(service, now)] as const);
-      const isVerified = services.some(({ Release }) => Release);
       // The command's error has the cause.
       for (const [name, { state, text }] of verdicts)
-        lines.show({ id: name, text: isVerified && state === 'failed' ? 'failed' : text });
-      for (const service of services)
-        problems.record(options.unchanged?.has(service.ID) ? withoutRollbackProblem(service) : service, lines);
-      const inState = (...states: Verdict['state'][]) => verdicts.filter(([, { state }]) => states.includes(state));
-      const failed = inState('failed');
-      if (failed.length > 0 && inState('undoing').length === 0) return await this.#fail(failed, services);
-      if (inState('done').length === verdicts.length) {
-        const changed = this.#changed(services);
-        if (options.deployment) await checkNotSuperseded(context, this.stack, options.deployment, changed);
-        const line = watchLine(changed);
+        lines.show({ id: name, text: state === 'failed' ? text.replace(/: .*/s, '') : text });
+      for (const service of services) {
+        const isBystander = options.unchanged?.has(service.ID) || service.Release?.IsAtFault === false;
+        problems.record(isBystander ? withoutRollbackProblem(service) : service, lines);
+      }
+      if (release?.Phase ? await this.#hasSucceeded(release, services) : await this.#areAllDone(verdicts, services)) {
+        const line = release?.Phase === 'watching' ? watchLine(services) : undefined;
         return line === undefined ? undefined : lines.message(line);
       }
       const elapsed_ms = now - this.#startedAt;
-      const isPlanned =
-        services.some(({ IsPlanned, Desired }) => IsPlanned && Desired > 0) ||
-        services.every(({ IsPlanned, IsReached }) => IsPlanned || IsReached);
-      looks += 1;
-      const isLate = elapsed_ms >= firstTask_ms && looks >= firstTaskLooks && !isVerified;
-      if (!isPlanned && options.timeout_ms !== undefined && isLate) return this.#leave('No task was created yet.');
-      const unplaced = inState('unplaced');
-      if (unplaced.length > 0 && inState('progressing', 'undoing').length === 0) {
-        const heading = `No node can run ${namesOf(unplaced)} now.`;
-        return isVerified ? await this.#fail(unplaced, services, heading) : this.#leave(heading);
-      }
       const ready = services.reduce((sum, { Ready }) => sum + Ready, 0);
-      if (ready > progress.ready && !options.timesOutWithProgress) progress = { ready, at: now };
+      if ((ready > progress.ready && !options.timesOutWithProgress) || release?.Phase === 'watching')
+        progress = { ready, at: now };
       if (options.timeout_ms !== undefined && now - progress.at >= options.timeout_ms) {
         const late = verdicts.filter(([, { state }]) => state !== 'done');
-        const heading = `not running after ${Math.round(elapsed_ms / 1000)} seconds: ${namesOf(late)}`;
-        return await this.#fail(isVerified ? late : [], services, heading);
+        return await this.#fail(
+          late,
+          services,
+          `not running after ${Math.round(elapsed_ms / 1000)} seconds: ${namesOf(late)}`,
+        );
       }
-      const isMonitorShort = this.#changed(services).every((one) => one.MonitorMilliseconds <= shortMonitor_ms);
-      const isAboutToEnd = isVerified && isMonitorShort && services.every(({ IsReached }) => IsReached);
-      await context.sleep(isAboutToEnd ? lastPollInterval_ms : pollInterval_ms(elapsed_ms), this.interrupted);
-      if (this.interrupted.aborted && failed.length > 0) return await this.#fail(failed, services);
-      if (this.interrupted.aborted) return this.#leave('');
+      await context.sleep(pollInterval_ms(elapsed_ms), this.interrupted);
+      if (this.interrupted.aborted && release?.Cause) return await this.#fail([], services, oneLine(release.Cause));
+      if (this.interrupted.aborted) {
+        context.err.write(`The deployment continues in the background. ${this.#hint()}\n`);
+        return;
+      }
     }
+  }
+
+  /** Throws if the release has failed. Canaries that await their promotion, and a stopped stack, are the owner's turn. */
+  async #hasSucceeded({ Phase, Message = '' }: ReleaseProgress, services: readonly Rollout[]): Promise<boolean> {
+    if (isOneOf(Phase, ['rolled-back', 'failed', 'superseded'])) {
+      for (const service of services) await this.#printLog(service, service.Release?.FailedTask);
+      return await this.#fail(
+        [],
+        services,
+        `Stack ${this.stack}${Phase === 'rolled-back' ? ' was' : ':'} ${oneLine(Message)}`,
+      );
+    }
+    if (Phase === 'succeeded' || (Phase === 'watching' && !this.options.waitsForWatch)) return true;
+    const changed = Phase === 'rolling' ? this.#changed(services) : [];
+    return (
+      changed.some(({ Note }) => Note?.AwaitsUser) && changed.every((one) => one.Note?.AwaitsUser || one.IsReached)
+    );
+  }
+
+  /** Throws if one has failed, or if only services are left that no node can run. */
+  async #areAllDone(verdicts: Verdicts, services: readonly Rollout[]): Promise<boolean> {
+    const inState = (wanted: Verdict['state']) => verdicts.filter(([, { state }]) => state === wanted);
+    if (inState('failed').length > 0) await this.#fail(inState('failed'), services);
+    if (inState('unplaced').length > 0 && inState('progressing').length === 0)
+      await this.#fail(inState('unplaced'), services, `No node can run ${namesOf(inState('unplaced'))} now.`);
+    return inState('done').length === verdicts.length;
   }
 
   #changed(services: readonly Rollout[]): Rollout[] {
@@ -170,21 +189,23 @@ class StackWatcher {
     const isUnchanged = this.options.unchanged?.has(ID);
     const update = (isUnchanged && asUpdate[state]) || state;
     const { most, error, failedTask } = countFailures(watched, rollout);
-    if (update === 'rollback_started') watched.isRollingBack = true;
-    const text = progressSummary(rollout, watched.isRollingBack);
-    if (Release?.IsFailing) return { state: 'undoing', text };
-    if (update === 'rollback_completed' && Release?.Cause)
-      return { state: 'failed', text: `rolled back: ${oneLine(Release.Cause)}`, failedTask };
+    const text = progressSummary(rollout, update === 'rollback_started');
     if (['paused', 'rollback_paused', 'rollback_completed'].includes(update))
-      return { state: 'failed', text: `${update.replace('_', ' ')}: ${message}`, failedTask };
+      return {
+        state: 'failed',
+        text: `${update === 'rollback_completed' ? 'rolled back' : update.replace('_', ' ')}: ${message}`,
+        failedTask,
+      };
     if (FinalFailure) return { state: 'failed', text: FinalFailure.Message, failedTask: FinalFailure.Task };
-    const ongoing = Release && watched.isRollingBack ? 'undoing' : 'progressing';
     if (rollout.Note?.AwaitsUser || (IsReached && Mode.endsWith('job'))) return { state: 'done', text };
     if (IsReached) {
       watched.runningSince ??= now;
-      const wasMonitored = Release && (isUnchanged ? Release.IsStable : update === 'completed');
+      const wasMonitored = isUnchanged ? Release?.IsStable : update === 'completed';
       const hasLasted = wasMonitored || now - watched.runningSince >= rollout.MonitorMilliseconds;
-      return { state: hasLasted && update !== 'updating' && !watched.isRollingBack ? 'done' : ongoing, text };
+      return {
+        state: hasLasted && update !== 'updating' && update !== 'rollback_started' ? 'done' : 'progressing',
+        text,
+      };
     }
     watched.runningSince = undefined;
     if (most >= failures_max)
@@ -193,33 +214,33 @@ class StackWatcher {
       watched.unplacedSince = undefined;
       // Errors with port numbers or times differ each time, and are shown once.
       if (error !== '' && withoutNumbers(error) !== withoutNumbers(watched.reason)) watched.reason = error;
-      return { state: ongoing, text: error === '' ? text : `${text}: ${watched.reason}` };
+      return { state: 'progressing', text: error === '' ? text : `${text}: ${watched.reason}` };
     }
     watched.unplacedSince = Waiting.For === 'other' ? undefined : (watched.unplacedSince ?? now);
     const isUnplaced = now - (watched.unplacedSince ?? now) >= nodeWait_ms;
-    const waiting = Release && Waiting.For === 'other' ? 'dependent' : ongoing;
+    const waiting = Waiting.For === 'other' ? 'dependent' : 'progressing';
     return { state: isUnplaced ? 'unplaced' : waiting, text: `${text}: ${Waiting.Message}` };
   }
 
-  /** Prints the last lines that the failed tasks logged, unless a problem had them. */
   async #fail(failed: Verdicts, services: readonly Rollout[], ...heading: string[]): Promise<never> {
-    for (const [name, { failedTask }] of failed) {
-      const { Problems } = services.find(({ Name }) => Name === name)!;
-      if (failedTask === undefined || Problems?.some(({ Facts, Excerpts }) => Facts.task && Excerpts)) continue;
-      const log = await this.#lastLines(failedTask.ID).catch((thrown: unknown) => {
-        if (!(thrown instanceof CliError)) throw thrown;
-        return ''; // a task without a container has no log
-      });
-      if (log !== '') this.context.err.write(`\nLast lines of ${name}.${failedTask.Slot}:\n${log}\n`);
-    }
+    for (const [name, { failedTask }] of failed)
+      await this.#printLog(services.find(({ Name }) => Name === name)!, failedTask);
     // The error of a job has its own line, and is also part of the cause of each service that waited for it.
-    const jobErrors = services.flatMap(({ Release, FinalFailure }) =>
-      Release && FinalFailure?.Task ? `: ${FinalFailure.Message}` : [],
-    );
+    const jobErrors = services.flatMap(({ FinalFailure }) => (FinalFailure?.Task ? `: ${FinalFailure.Message}` : []));
     const reasons = failed.map(
       ([name, { text }]) => `${name}: ${jobErrors.reduce((rest, error) => rest.replace(error, ''), text)}`,
     );
     throw new CliError([...heading, ...reasons, ...outcomeLines(this.#changed(services)), this.#hint()].join('\n'));
+  }
+
+  /** Prints the last lines that the task has logged, unless a problem had them. */
+  async #printLog({ Name, Problems }: Rollout, task: Verdict['failedTask']): Promise<void> {
+    if (task === undefined || Problems?.some(({ Facts, Excerpts }) => Facts.task && Excerpts)) return;
+    const log = await this.#lastLines(task.ID).catch((thrown: unknown) => {
+      if (!(thrown instanceof CliError)) throw thrown;
+      return ''; // a task without a container has no log
+    });
+    if (log !== '') this.context.err.write(`\nLast lines of ${Name}.${task.Slot}:\n${log}\n`);
   }
 
   async #lastLines(id: string): Promise<string> {
@@ -228,11 +249,6 @@ class StackWatcher {
     const lines: string[] = [];
     for await (const { payload } of readLogFrames(stream)) lines.push(payload.toString('utf8'));
     return maskOutput(lines.join(''), []).replace(/^(?=.)/gm, '  ');
-  }
-
-  #leave(reason: string): void {
-    const words = [reason, 'The deployment continues in the background.', this.#hint()];
-    this.context.err.write(`${words.filter((one) => one !== '').join(' ')}\n`);
   }
 
   #hint(): string {
@@ -255,7 +271,5 @@ function countFailures(watched: WatchedService, { Failures }: Rollout) {
 }
 
 const asUpdate: Readonly<Record<string, string>> = { rollback_started: 'updating', rollback_completed: 'completed' };
-const unknownReason =
-  'a task keeps failing, and the cluster keeps no failed tasks: to see why, shoal swarm update --task-history-limit 5';
 
 const withoutNumbers = (text: string): string => text.replace(/\d+/g, '0');

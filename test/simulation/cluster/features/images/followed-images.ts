@@ -6,6 +6,7 @@ import type { Service, ServiceSpec } from '../../../../../src/model/types.js';
 import type { Commit, View } from '../../../../../src/store/view.js';
 import { isWanted } from '../../../../helpers/wanted-task.js';
 import type { World } from '../../../world.js';
+import { hasSwapped } from '../promises/releases.js';
 import {
   isAutoscaled,
   isJob,
@@ -43,12 +44,18 @@ export class FollowedImages {
     for (const change of changes) {
       const [before, after] = [change.before, change.after] as (Service | undefined)[];
       if (change.kind !== 'Service' || !before || !after || versionOf(before.Spec) === versionOf(after.Spec)) continue;
-      if (origin !== 'api' && !stateOf(after).startsWith('rollback')) {
+      // The previous version has done no better.
+      if (after.OpenRelease?.Step === 'kept' && hasSwapped(after, before)) {
+        this.rolledBack.get(after.ID)?.delete(versionOf(after.Spec));
+        continue;
+      }
+      const isBack = stateOf(after).startsWith('rollback') || hasSwapped(after, before);
+      if (origin !== 'api' && !isBack) {
         const breach = this.breachOfUpdate(after, before);
         assert.ok(!breach, `entry ${index}: ${after.Spec?.Name} breaks "image updates: ${breach}"`);
         continue;
       }
-      const isRollback = stateOf(after).startsWith('rollback') && labelOf(after, 'shoal.image.follow');
+      const isRollback = isBack && labelOf(after, 'shoal.image.follow');
       const failed = hasReason(after.UpdateStatus, 'image-unavailable') ? [] : [versionOf(before.Spec)];
       const left = isRollback ? [...(this.rolledBack.get(after.ID) ?? []), ...failed] : [];
       this.rolledBack.set(after.ID, new Set(left.filter((image) => image !== versionOf(after.Spec))));
@@ -67,7 +74,7 @@ export class FollowedImages {
     if (this.rolledBack.get(service.ID)?.has(image)) return `${image} was rolled back, and is not tried again`;
     // An image that never ran is nothing to go back to.
     const mayBeUntried = isAutoscaled(before) ? replicasOf(before) === 0 : labelOf(before, 'shoal.schedule');
-    const waysBack = mayBeUntried ? [was, versionOf(before.PreviousSpec)] : [was];
+    const waysBack = mayBeUntried || before.OpenRelease ? [was, versionOf(before.PreviousSpec)] : [was];
     if (!waysBack.includes(versionOf(service.PreviousSpec))) return `a rollback leads to ${was}`;
     const isFollowed =
       tagOf(image) === tagOf(was)

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Service, ServiceSpec } from '../../../../../src/model/types.js';
 import { isAutoscaled, isCronjob, isPaused, labelOf, replicasOf, stateOf, versionOf } from '../versions.js';
 import type { GuidePromise } from './promise.js';
-import { isFailing } from './releases.js';
+import { hasSwapped, isStepOfRelease } from './releases.js';
 
 // What a feature does by itself (a run, a wake from zero, a move, a change of the count) is not a user's update.
 
@@ -24,24 +24,22 @@ const isRestarting = ({ UpdateStatus }: Service) => Boolean(UpdateStatus?.Restar
 export const isRollbackAfterFailure = (service: Service, before: Service) =>
   stateOf(service) === 'rollback_started' &&
   stateOf(before) !== 'rollback_started' &&
-  (isFailing(before) || !isRestarting(before));
+  (hasSwapped(service, before) || !isRestarting(before));
 
 export const ownWritePromises: readonly GuidePromise[] = [
   {
     says: 'services: a rollback leads to the version before the last update, whatever features have done since',
     onOwnWrite: ({ service }, before) =>
       !isRollbackAfterFailure(service, before) &&
-      !isDeepStrictEqual(
-        declared(service.PreviousSpec),
-        declared((isFailing(service) && before.Release?.FormerSpec) || before.PreviousSpec),
-      ) &&
+      !hasSwapped(service, before) &&
+      !isDeepStrictEqual(declared(service.PreviousSpec), declared(before.PreviousSpec)) &&
       `it led to ${versionOf(before.PreviousSpec) || 'nothing'}, and now to ${versionOf(service.PreviousSpec)}`,
   },
   {
     says: 'services: only a user, or a rollback after a failure, changes what a service declares',
     onOwnWrite({ service }, before) {
-      const isRollback = isRollbackAfterFailure(service, before);
-      const expected = isRollback ? before.PreviousSpec : before.Spec;
+      const isRollback = isRollbackAfterFailure(service, before) || hasSwapped(service, before);
+      const expected = isRollback ? (before.OpenRelease?.OtherSpec ?? before.PreviousSpec) : before.Spec;
       if (!isDeepStrictEqual(declared(service.Spec), declared(expected)))
         return `it has become ${JSON.stringify(service.Spec)}`;
       const setsCount = isRollback || isAutoscaled(service) || isCronjob(service);
@@ -51,9 +49,10 @@ export const ownWritePromises: readonly GuidePromise[] = [
   {
     says: 'services: the state of an update stays until a user changes the service, or its release fails',
     onOwnWrite({ service }, before) {
+      if (isStepOfRelease(service, before)) return false;
       const [was, is] = [stateOf(before), stateOf(service)];
       const mayRestart = isCronjob(service) || labelOf(service, 'shoal.depends-on')?.endsWith(':restart');
-      const isOver = was.endsWith('completed') && !isFailing(before) && !(mayRestart && isRestarting(service));
+      const isOver = was.endsWith('completed') && !(mayRestart && isRestarting(service));
       const isLost = (is !== was && (isOver || isPaused(before))) || (was !== '' && is === '');
       return isLost && `it was ${was}, and is ${is || 'gone'}`;
     },

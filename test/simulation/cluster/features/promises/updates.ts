@@ -17,7 +17,7 @@ import {
 } from '../versions.js';
 import { isRollbackAfterFailure } from './own-writes.js';
 import { type GuidePromise, hasFailed, isServing, isUnplaced, type Moment } from './promise.js';
-import { couldNotStart, mayHaveMigrated, rollsBackByDefault } from './releases.js';
+import { hasTrueFault } from './releases.js';
 
 /** The image of the user's latest update, while that is to be tried by canaries first. */
 function imageOnTrial({ service, past: { update } }: Moment): string | undefined {
@@ -30,25 +30,29 @@ function imageOnTrial({ service, past: { update } }: Moment): string | undefined
 
 export const updatePromises: readonly GuidePromise[] = [
   {
-    says: 'services: an update pauses or rolls back only when its tasks fail, or those of a release cannot start',
+    says: 'services: an update pauses or rolls back only when its tasks fail, or its release has a fault',
     onOwnWrite(moment, before) {
       const { service } = moment;
       const hasStopped = isRollbackAfterFailure(service, before) || (isPaused(service) && !isPaused(before));
       return (
         hasStopped &&
-        !couldNotStart(moment, before) &&
+        !hasTrueFault(moment, before) &&
         qualityOf(versionOf(before.Spec)) === 'good' &&
         `${versionOf(before.Spec)}: ${service.UpdateStatus?.Message}`
       );
     },
   },
   {
-    says: 'services: a failed update pauses, rolls back or goes on, as its failure action says; a release rolls back by default, unless it may have migrated data',
+    says: 'services: a failed update pauses, rolls back or goes on, as its failure action says; the rest is for its release to decide',
     onOwnWrite(moment, before) {
       const { service, past } = moment;
-      const byDefault = past.isImageByLeader || rollsBackByDefault(before) ? 'rollback' : 'pause';
-      const wanted = failureActionOf(before) === 'pause' ? byDefault : failureActionOf(before);
-      const action = mayHaveMigrated(moment, before) ? 'pause' : wanted;
+      const stated = before.Spec?.UpdateConfig?.FailureAction;
+      const culpritID = moment.view.get('Release', before.OpenRelease?.ID ?? '')?.Fault?.ServiceID ?? service.ID;
+      if (before.OpenRelease && (!stated || past.isImageByLeader || culpritID !== service.ID)) return false;
+      const action =
+        failureActionOf(before) === 'pause' && (past.isImageByLeader || before.Release?.RollsBack)
+          ? 'rollback'
+          : failureActionOf(before);
       if (isRollbackAfterFailure(service, before)) return action !== 'rollback' && `it is rolled back with ${action}`;
       const haveCanariesFailed = service.CanaryStatus?.State === 'failed';
       const mayPause =
@@ -75,7 +79,8 @@ export const updatePromises: readonly GuidePromise[] = [
       failureActionOf(service) !== 'continue' &&
       !isScheduled(service) &&
       cannotRun(versionOf(service.Spec)) &&
-      tasks.some(isWanted) &&
+      // A release needs only evidence, and its watch finds the crash.
+      tasks.some((task) => isWanted(task) && !(service.OpenRelease && task.Status?.Listening?.Ports.length)) &&
       `${versionOf(service.Spec)} is completed`,
   },
   {

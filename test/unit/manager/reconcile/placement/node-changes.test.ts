@@ -90,7 +90,7 @@ describe('tasks when their node changes', () => {
       assert.equal(world.running('web').length, 3);
     });
 
-    it(`leave a drained node during a paused update, and get successors with the new spec, ${Order}`, () => {
+    it(`leave a drained node during a paused update, and get successors with the spec that worked, ${Order}`, () => {
       world.create('web', 6, { UpdateConfig: { Parallelism: 1, Order } });
       world.settle();
       world.taskOutcome = ({ Spec }) => (Spec?.ContainerSpec?.Image === 'bad' ? 'failed' : 'running');
@@ -103,7 +103,7 @@ describe('tasks when their node changes', () => {
       const successors = world.desiredUp('web').filter(({ Slot }) => slots.includes(Slot));
       assert.deepEqual(
         successors.map(({ Spec }) => Spec?.ContainerSpec?.Image),
-        ['bad', 'bad'],
+        ['web:1', 'web:1'],
       );
     });
   }

@@ -1,6 +1,6 @@
-import { section } from '../../../cli/base/output/section.js';
-import type { Service } from '../../../model/api-types.js';
-import { countOf } from '../../../model/wording.js';
+import { section } from '../../cli/base/output/section.js';
+import type { Service } from '../../model/api-types.js';
+import { countOf } from '../../model/wording.js';
 
 export function describeReleaseWatch({ WatchedUntil }: Service, now_ms: number): string[] {
   if (!WatchedUntil) return [];

@@ -1,8 +1,6 @@
-import type { RequestCounts } from '../../../manager/usage/service-load.js';
-import { type Explanation, explained, reason } from '../../../model/reasons/reasons.js';
-import type { ReleaseBaseline } from '../../../model/types.js';
-import { type CanaryCounts, failMoreOften } from '../../canaries/failure-rates.js';
-import { countIncreases } from '../../canaries/request-tally.js';
+import type { RequestCounts } from '../../manager/usage/service-load.js';
+import { type CanaryCounts, failMoreOften } from '../canaries/failure-rates.js';
+import { countIncreases } from '../canaries/request-tally.js';
 
 /** As often as nodes are polled. */
 export const sample_ms = 2_000;
@@ -26,11 +24,16 @@ const uncertainty_max = 0.15;
 /** This many failures of the old release may be chance. Among a handful of requests, they would excuse a release that fails half. */
 const chanceFailures = 3;
 
+type Counts = Pick<CanaryCounts, 'Requests' | 'FailedRequests'>;
 /** The other requests are those that tasks of the old release got at the same time. */
 type Sample = CanaryCounts & { at_ms: number };
 
 /** The requests to a release over time. */
 export class RequestSamples {
+  /** Before the release. */
+  baseline: Counts = { Requests: 0, FailedRequests: 0 };
+  /** The share of requests that the release may fail more. */
+  tolerance = 0;
   /** Only those with requests, the newest first. */
   #samples: Sample[] = [];
   #seen: ReadonlyMap<string, RequestCounts> | undefined;
@@ -38,8 +41,8 @@ export class RequestSamples {
   /** `totals`: by task. The first call only sets the starting point. */
   add(
     totals: ReadonlyMap<string, RequestCounts>,
-    taskIDs: ReadonlySet<string>,
-    formerTaskIDs: ReadonlySet<string>,
+    taskIDs: readonly string[],
+    formerTaskIDs: readonly string[],
     at_ms: number,
   ): void {
     const counts = countIncreases(this.#seen ?? totals, totals, taskIDs, formerTaskIDs);
@@ -52,45 +55,32 @@ export class RequestSamples {
     this.#samples = this.#samples.filter(({ at_ms }) => at_ms > time_ms);
   }
 
-  /** Whether requests failed for longer than a task takes to leave rotation when it has crashed. */
-  hasBurstSince(time_ms: number, baseline: ReleaseBaseline): boolean {
-    const isBad = (sample: Sample) => exceedsBaseline(sample, baseline, uncertainty_max, 'final');
-    return this.#samples.filter((sample) => sample.at_ms >= time_ms && isBad(sample)).length > 1;
+  isFailingNow(now_ms: number): boolean {
+    const recent = this.#samples.filter(({ at_ms }) => now_ms - at_ms < 5 * sample_ms);
+    return this.exceedsBaseline(sumOf(recent), 'final');
   }
 
-  /** Whether the last slice of some window is bad, so that a verdict may follow. */
-  isFailingNow(baseline: ReleaseBaseline, tolerance: number, now_ms: number): boolean {
-    if (!this.#samples.some(({ at_ms }) => now_ms - at_ms < 5 * sample_ms)) return false;
-    return windows.some(({ samplesEach }) =>
-      exceedsBaseline(sumOf(this.#samples.slice(0, samplesEach)), baseline, tolerance, 'final'),
-    );
-  }
-
-  /** Why the release has failed, if it has. */
-  judge(baseline: ReleaseBaseline, tolerance: number): Explanation | undefined {
+  /** The requests that show the release to be worse, if there are any. */
+  judge(): Counts | undefined {
     for (const { slices, samplesEach } of windows) {
       if (this.#samples.length < slices * samplesEach) break;
       const all = sumOf(this.#samples.slice(0, slices * samplesEach));
-      if (all.FailedRequests < failures_min || !failMoreOften(all, tolerance, 'early')) continue;
+      if (all.FailedRequests < failures_min || !failMoreOften(all, this.tolerance, 'early')) continue;
       const isLasting = Array.from({ length: slices }, (_, at) =>
         sumOf(this.#samples.slice(at * samplesEach, (at + 1) * samplesEach)),
-      ).every((slice) => exceedsBaseline(slice, baseline, tolerance, 'final'));
-      if (isLasting && exceedsBaseline(all, baseline, tolerance, 'early')) return explainFailures(all, baseline);
+      ).every((slice) => this.exceedsBaseline(slice, 'final'));
+      if (isLasting && this.exceedsBaseline(all, 'early')) return all;
     }
     return undefined;
   }
-}
 
-function exceedsBaseline(
-  counts: CanaryCounts,
-  { Requests, FailedRequests }: ReleaseBaseline,
-  tolerance: number,
-  when: 'early' | 'final',
-): boolean {
-  const highestRate = Math.max(0, FailedRequests - chanceFailures) / Math.max(1, Requests) + uncertainty_max;
-  if (failMoreOften({ ...counts, OtherRequests: 0 }, highestRate + tolerance, when)) return true;
-  const compared = { ...counts, OtherRequests: Requests, OtherFailedRequests: FailedRequests };
-  return Requests > 0 && failMoreOften(compared, tolerance, when);
+  exceedsBaseline(counts: Counts, when: 'early' | 'final'): boolean {
+    const { Requests, FailedRequests } = this.baseline;
+    const compared = { ...counts, OtherRequests: Requests, OtherFailedRequests: FailedRequests };
+    const highestRate = Math.max(0, FailedRequests - chanceFailures) / Math.max(1, Requests) + uncertainty_max;
+    if (failMoreOften({ ...compared, OtherRequests: 0 }, highestRate + this.tolerance, when)) return true;
+    return Requests > 0 && failMoreOften(compared, this.tolerance, when);
+  }
 }
 
 function sumOf(samples: readonly Sample[]): CanaryCounts {
@@ -101,12 +91,4 @@ function sumOf(samples: readonly Sample[]): CanaryCounts {
     OtherRequests: total('OtherRequests'),
     OtherFailedRequests: total('OtherFailedRequests'),
   };
-}
-
-function explainFailures({ Requests, FailedRequests }: CanaryCounts, old: ReleaseBaseline): Explanation {
-  const before = old.Requests > 0 ? `, compared with ${old.FailedRequests} of ${old.Requests} before the update` : '';
-  return explained(
-    `a high error rate: ${FailedRequests} of ${Requests} requests failed${before}`,
-    reason('release-requests-failed', {}),
-  );
 }

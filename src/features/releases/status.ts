@@ -1,0 +1,45 @@
+import { isPaused } from '../../manager/reconcile/policy.js';
+import type { ServiceRules } from '../../manager/services/service-rules.js';
+import { type FeatureStatus, newProblem } from '../../manager/status/judgement.js';
+import { hasNewTaskSpec, isWatched, releaseDefaultsOf } from '../../model/service/release.js';
+
+const progress = {
+  comparing: 'Shoal is trying the previous version',
+  reverting: 'It is being rolled back',
+} as Record<string, string | undefined>;
+
+/** A service whose update is paused, or has been rolled back, says so itself. */
+export const releaseStatus: FeatureStatus = {
+  problems: (view) =>
+    [...view.list('Release')].flatMap(({ ID, Stack, Phase, Fault, Remark, ServiceIDs }) => {
+      const members = ServiceIDs.flatMap((id) => view.get('Service', id) ?? []).filter(
+        (one) => one.OpenRelease?.ID === ID,
+      );
+      const isShown = members.length === 0 || members.some(({ UpdateStatus }) => isPaused(UpdateStatus));
+      const state = progress[Phase] ?? (isShown ? '' : Remark);
+      const service = Fault && view.get('Service', Fault.ServiceID);
+      if (!state || !service) return [];
+      const canAccept = Phase === 'comparing' && Stack !== '';
+      return newProblem('release-failing', ID, {
+        Severity: 'warning',
+        Message: `The release of ${service.Spec!.Name} does not work`,
+        Details: `${Fault.Message}. ${state}.`,
+        Remedy:
+          Phase === 'failed'
+            ? 'Fix the cause, and deploy the stack again.'
+            : `Check the service's log, and the servers that it uses.${canAccept ? ' To keep the release whatever it does:' : ''}`,
+        Command: canAccept ? `shoal stack accept ${Stack}` : '',
+        Facts: { service: service.Spec!.Name, serviceID: service.ID },
+      });
+    }),
+};
+
+export const releaseWatchRules: ServiceRules = {
+  shown(service, view) {
+    if (!service.Release) return service;
+    const release =
+      hasNewTaskSpec(service) && isWatched(service) ? view.get('Release', service.OpenRelease!.ID) : undefined;
+    const WatchedUntil = release?.Phase === 'watching' ? release.WatchedUntil : undefined;
+    return { ...service, WatchedUntil, ReleaseDefaults: releaseDefaultsOf(service) };
+  },
+};
