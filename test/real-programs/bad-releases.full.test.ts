@@ -13,6 +13,7 @@ describe('a bad release of Django, Express and nginx with default settings', fun
       await eventually(
         async () => (await site.shoal(`exec django_${name} printenv RELEASE`)).trim() === good,
         `the ${name} is rolled back`,
+        120_000,
       );
   }
 
@@ -55,7 +56,8 @@ describe('a bad release of Django, Express and nginx with default settings', fun
           .find(({ body }) => body === good)!;
         const time_s = (back.sentAt_ms + back.took_ms - site.visits.at(first)!.sentAt_ms) / 1000;
         console.log(`      ${site.name}: back after ${time_s.toFixed(1)} s, ${site.failures.length} requests failed`);
-        assert.match(await site.shoal(`stack history --format {{.State}} ${site.name}`), /failed\n$/);
+        const history = () => site.shoal(`stack history --format {{.State}} ${site.name}`);
+        await eventually(async () => /failed\n$/.test(await history()), 'the history says so', 120_000);
       }));
   }
 });

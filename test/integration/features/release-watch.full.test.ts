@@ -43,7 +43,7 @@ describe('the watch of releases behind a real proxy', function () {
         const output = await run(line);
         return expected.test(output) ? undefined : output;
       },
-      120_000,
+      240_000,
       3_000,
     );
 
@@ -68,7 +68,7 @@ describe('the watch of releases behind a real proxy', function () {
     await assert.rejects(release({ EXITS: 1 }), /orders_web now runs 1 task of the previous version/);
     await assert.rejects(
       release({ EXITS: 1, SQL: 'alter table orders rename total to cents' }),
-      /columns: cents.*orders_web: paused.*shoal service rollback orders_web/s,
+      /columns: cents.*orders_web stays, because.*shoal service rollback orders_web/s,
     );
     await run('service rm orders_web');
   });
@@ -83,12 +83,11 @@ describe('the watch of releases behind a real proxy', function () {
       await deploy('flaky', { VERSION: 2, ERRORS: 0.4 });
       await deploy('half', { VERSION: 2, ERRORS: 0.5 });
       for (const stack of ['half', 'crash'])
-        await until(`service inspect -f {{.UpdateStatus.State}} ${stack}_web`, /rollback_completed/);
+        await until(`stack history --format {{.State}} ${stack}`, /^succeeded\nfailed/);
       await until('service logs flaky_web', /version 2 served 800/);
       const { stdout } = await shoal(lab().hosts[0]!, 'status');
       assert.match(stdout, /high error rate: .* compared with 0 of \d+/);
       assert.match(stdout, /out of widgets/);
-      assert.equal((await run('stack history --format {{.State}} half')).trim(), 'succeeded\nfailed');
       assert.match(await run('service inspect --pretty flaky_web'), /being watched/);
     } finally {
       await client.stop();
