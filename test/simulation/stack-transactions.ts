@@ -178,7 +178,7 @@ export async function simulateStackTransactions(world: World, seed: number) {
   for (let events = 0, finished = 0; finished < 3; events++) {
     const isRollback = events % 3 === 2;
     const version = isRollback ? expected.at(-2)! : events + 1;
-    const rollback = complete('RollbackRequest', { RequestID: `back${events}` });
+    const rollback = complete('RollbackRequest', { RequestID: `back${events}`, To: Math.max(0, expected.length - 1) });
     const { result, attempts, wasUnderWay } = await scenario.withLostLeader(events, atLeader, (api, context) =>
       isRollback ? rollBackStack(api, context, 'shop', rollback) : deployStack(api, context, 'shop', stackOf(version)),
     );

@@ -10,6 +10,7 @@ export const releaseMutants: readonly Mutant[] = [
   },
   {
     name: 'rule 2: a replica restarts as the version of the paused update',
+    seed: 4,
     file: 'manager/reconcile/restarts/last-working.js',
     find: 'if (!model || !replaced)',
     replace: 'if (true)',
@@ -22,12 +23,14 @@ export const releaseMutants: readonly Mutant[] = [
   },
   {
     name: 'rule 4: changed data does not block a rollback',
+    seed: 2,
     file: 'features/releases/going-back.js',
     find: "verdicts.get(ID) === 'changed'",
     replace: 'false',
   },
   {
     name: 'rule 5: the next release interrupts a running job',
+    seed: 3,
     file: 'manager/reconcile/slots/scheduled-runs.js',
     find: '!isUnfinishedRun(reconciler.nodes, task)',
     replace: 'true',

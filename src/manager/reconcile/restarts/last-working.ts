@@ -27,10 +27,16 @@ export function lastWorkingTask(reconciler: Reconciled, slot: Slot): Task | unde
   const { service, specMatch } = reconciler;
   if (!(isUpdating(service.UpdateStatus) || isPaused(service.UpdateStatus)) || service.Stop) return undefined;
   if (isEndingCronjob(service.Spec)) return undefined; // each run is a new one
-  const worked = [...slot.tasks()].filter((task) => hasWorked(reconciler, task));
+  const worked = [...slot.tasks()].filter((task) => hasWorked(reconciler, task) && !isUnpromoted(service, task));
   const last = worked.sort((a, b) => (isOlder(a, b) ? -1 : 1)).at(-1);
   return last && !specMatch.isUpToDate(last) ? last : undefined;
 }
+
+const isUnpromoted = ({ CanaryStatus: canaries }: Service, { SpecVersion }: Task) =>
+  canaries !== null &&
+  canaries.State !== 'promoted' &&
+  SpecVersion >= canaries.FirstSpecVersion &&
+  SpecVersion <= canaries.SpecVersion;
 
 const hasWorked = ({ updatePolicy }: Reconciled, task: Task) =>
   Boolean(task.Status?.RunningAt) &&
