@@ -138,5 +138,3 @@ export class LoadMonitor implements LoadSource {
     }
   }
 }
-
-/** What to ask the nodes that run these services, or have run them, about the servers that they use. */

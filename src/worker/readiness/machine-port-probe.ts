@@ -4,16 +4,8 @@ import type { Clock } from '../../model/async/clock.js';
 import { Limiter } from '../../model/async/limiter.js';
 import { type ControlGroups, controlGroupsOf, cpuTimeFile } from '../usage/cgroup-usage.js';
 import { sendCheckRequest } from './check-request.js';
-import type {
-  CheckRequest,
-  CheckResponse,
-  PortProbe,
-  ProbedContainer,
-  ServerProbe,
-  SocketEnd,
-  SocketTable,
-} from './port-probe.js';
-import { countSockets, readConnectedServers, readSocketTable } from './socket-table.js';
+import type { CheckRequest, CheckResponse, PortProbe, ProbedContainer, SocketTable } from './port-probe.js';
+import { countSockets, readSocketTable } from './socket-table.js';
 
 /** The programs of gVisor and Kata Containers, whose containers have a network stack of their own. */
 const sandbox = /^(\S*\/)?(runsc|containerd-shim-kata)|\/run\/(vc|kata)\//;
@@ -42,7 +34,7 @@ function readIfVisible(file: string | undefined): string | undefined {
 }
 
 /** Reads /proc/PID/net, which needs no privileges, but the process IDs of the engine's machine. */
-export class MachinePortProbe implements PortProbe, ServerProbe {
+export class MachinePortProbe implements PortProbe {
   /** Raft's writes need the other threads of the pool. */
   static readonly #reads = new Limiter(1);
   readonly #recent = new WeakMap<ProbedContainer, TableReading>();
@@ -67,29 +59,7 @@ export class MachinePortProbe implements PortProbe, ServerProbe {
     return table;
   }
 
-  async readServers(container: Omit<ProbedContainer, 'address'>): Promise<SocketEnd[]> {
-    this.#checkProcess(container);
-    return MachinePortProbe.#reads.run(() => readConnectedServers(`${this.proc}/${container.pid}`));
-  }
-
-  isServing({ address, port }: SocketEnd): Promise<boolean> {
-    return new Promise((resolve) => {
-      const socket = this.#connect({ address: address.replace(/[[\]]/g, '') }, port, connect_ms);
-      const finish = (isServing: boolean) => {
-        socket.destroy();
-        resolve(isServing);
-      };
-      socket.on('data', () => finish(true)).on('end', () => finish(false));
-      // An error without a code is the timeout, which a server that waits for a request runs into.
-      let isConnected = false;
-      socket.on('connect', () => {
-        isConnected = true;
-      });
-      socket.on('error', ({ code }: NodeJS.ErrnoException) => finish(isConnected && code === undefined));
-    });
-  }
-
-  #checkProcess({ id, pid }: Omit<ProbedContainer, 'address'>): ControlGroups {
+  #checkProcess({ id, pid }: ProbedContainer): ControlGroups {
     const groups = controlGroupsOf(pid, this.proc) ?? new Map<string, string>();
     // Without the container's id in a path, it is another process with this number.
     if (![...groups.values()].some((path) => path.includes(id)))
@@ -136,7 +106,7 @@ export class MachinePortProbe implements PortProbe, ServerProbe {
     }
   }
 
-  #connect({ address }: Pick<ProbedContainer, 'address'>, port: number, timeout_ms: number): Socket {
+  #connect({ address }: ProbedContainer, port: number, timeout_ms: number): Socket {
     if (address === '') throw new Error('the container has no IPv4 address');
     const socket = connect({ host: address, port }).unref();
     // After a stall of the daemon, what has arrived meanwhile is read first.

@@ -32,13 +32,5 @@ export interface PortProbe {
   hasHadClients(container: ProbedContainer): boolean | undefined;
 }
 
-/** How a node looks at the servers that its containers use. */
-export interface ServerProbe {
-  /** Those that the container is connected to, or was in the last minute. Throws as `readSockets` does. */
-  readServers(container: Omit<ProbedContainer, 'address'>): Promise<SocketEnd[]>;
-  /** Connects from the node, and sends nothing. False also if the server closes the connection at once, as a proxy without a backend does. */
-  isServing(server: SocketEnd): Promise<boolean>;
-}
-
 /** The kernel's table does not show whether a socket on [::] accepts IPv4 too. By default it does. */
 export const acceptsClients = ({ address }: SocketEnd): boolean => address === '[::]' || !/^(127\.|\[)/.test(address);

@@ -8,32 +8,12 @@ import type { SocketEnd, SocketTable } from './port-probe.js';
 
 /** The engine's DNS server, which listens in the namespaces of containers. */
 const engineResolver = '127.0.0.11';
-const [established, timeWait, listening] = ['01', '06', '0A'];
-/** Limits the cost of a busy server. */
-const rows_max = 20_000;
+const listening = '0A';
 
-interface Row {
-  local: string;
-  remote: string;
-  state: string;
-}
-
-/** The kernel lists listening sockets first, so the connections of a busy server are not read. */
 export async function readSocketTable(directory: string, counts = countSockets(directory)): Promise<SocketTable> {
-  const read = (file: string) => readRows(`${directory}/net/${file}`, ({ state }) => state === listening);
-  const rows = [...(counts.ipv4 > 0 ? await read('tcp') : []), ...(counts.ipv6 > 0 ? await read('tcp6') : [])];
-  return rows.map(({ local }) => parseEnd(local)).filter(({ address }) => address !== engineResolver);
-}
-
-/** The other ends of outgoing connections that are open, or that this side has closed in the last minute. */
-export async function readConnectedServers(directory: string): Promise<SocketEnd[]> {
-  const read = (file: string) => readRows(`${directory}/net/${file}`, (_, at) => at < rows_max);
-  const rows = [...(await read('tcp')), ...(await read('tcp6').catch(() => []))];
-  const ownPorts = new Set(rows.filter(({ state }) => state === listening).map(({ local }) => local.slice(-4)));
-  const outgoing = rows.filter(
-    ({ local, state }) => (state === established || state === timeWait) && !ownPorts.has(local.slice(-4)),
-  );
-  return [...new Set(outgoing.map(({ remote }) => remote))].map(parseEnd);
+  const read = (file: string) => readListeningSockets(`${directory}/net/${file}`);
+  const sockets = [...(counts.ipv4 > 0 ? await read('tcp') : []), ...(counts.ipv6 > 0 ? await read('tcp6') : [])];
+  return sockets.filter(({ address }) => address !== engineResolver);
 }
 
 export function countSockets(directory: string): Record<'ipv4' | 'ipv6', number> {
@@ -46,23 +26,22 @@ export function countSockets(directory: string): Record<'ipv4' | 'ipv6', number>
   return { ipv4: count(/^TCP: inuse (\d+)/m), ipv6: count(/^TCP6: inuse (\d+)/m) };
 }
 
-/** Up to the first row that is not wanted. */
-async function readRows(path: string, isWanted: (row: Row, at: number) => boolean): Promise<Row[]> {
+/** The kernel lists them first, so the connections of a busy server are not read. */
+async function readListeningSockets(path: string): Promise<SocketEnd[]> {
   const file = await open(path);
   try {
-    const rows: Row[] = [];
+    const sockets: SocketEnd[] = [];
     const buffer = Buffer.allocUnsafe(4096);
     for (let rest = ''; ;) {
       const { bytesRead } = await file.read(buffer, 0, buffer.length, null);
-      if (bytesRead === 0) return rows;
+      if (bytesRead === 0) return sockets;
       const lines = (rest + buffer.toString('latin1', 0, bytesRead)).split('\n');
       rest = lines.pop()!;
       for (const line of lines) {
-        const [, local = '', remote = '', state] = /^ *\d+: (\w+:\w{4}) (\S+) (\w\w) /.exec(line) ?? [];
+        const [, local = '', state] = /^ *\d+: (\w+:\w{4}) \S+ (\w\w) /.exec(line) ?? [];
         if (state === undefined) continue;
-        const row = { local, remote, state };
-        if (!isWanted(row, rows.length)) return rows;
-        rows.push(row);
+        if (state !== listening) return sockets;
+        sockets.push(parseEnd(local));
       }
     }
   } finally {

@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, unlinkSync, wr
 import { createServer, type RequestListener, type Server } from 'node:http';
 import { createServer as createHttp2Server } from 'node:http2';
 import { createServer as createTlsServer } from 'node:https';
-import { type AddressInfo, connect, type Server as TcpServer } from 'node:net';
+import type { AddressInfo, Server as TcpServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname } from 'node:path';
 import { fallbackCertificate } from '../../../src/features/https/proxy/clients/self-signed.js';
@@ -89,27 +89,6 @@ describe("the probe of a machine's ports", () => {
     assert.equal(await probe.accepts(container, port), true);
     assert.equal(await probe.accepts({ ...container, address: '127.0.0.9' }, port), false);
     await assert.rejects(probe.accepts({ ...container, address: '' }, port), /no IPv4 address/);
-  });
-
-  it('finds the server of a connection, but not its client', async () => {
-    const port = await listen('127.0.0.4');
-    // The table also has the connections of other programs, whose servers may have had the client's port.
-    const localAddress = '127.0.44.1';
-    const client = connect({ port, host: '127.0.0.4', localAddress });
-    await once(client, 'connect');
-    const { localPort } = client;
-    const found = await probe.readServers(container).finally(() => client.destroy());
-    assert.ok(found.some((one) => one.address === '127.0.0.4' && one.port === port));
-    assert.ok(!found.some((one) => one.address === localAddress && one.port === localPort));
-  });
-
-  it('takes a server for down if it refuses or closes at once, and for up if it greets or waits', async () => {
-    const address = '127.0.0.1';
-    const ports = [await listen(address), await listen(address), await listen(address), await listen('127.0.0.5')];
-    servers[1]!.on('connection', (socket) => socket.write('hello'));
-    servers[2]!.on('connection', (socket) => socket.end());
-    const results = await Promise.all(ports.map((port) => probe.isServing({ address, port })));
-    assert.deepEqual(results, [true, true, false, false]);
   });
 
   it('gets the status of a response, follows no redirect, and gives up on a silent server', async () => {
