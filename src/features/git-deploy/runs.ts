@@ -13,7 +13,7 @@ import type {
 } from '../../model/types.js';
 import { type View, wholeView } from '../../store/view.js';
 import { servicesChangedSince } from '../stacks/history/differences.js';
-import { userDeploymentsOf } from '../stacks/history/user-deployments.js';
+import { userDeploymentsOf } from '../stacks/history/entries.js';
 import { objectsOfStack } from '../stacks/stack-objects.js';
 
 // What follows from a GitSource. All of it is pure, and a new leader needs nothing else.

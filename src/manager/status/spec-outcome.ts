@@ -24,17 +24,11 @@ import { reportUpdate } from './update-report.js';
 export const probation_ms = 15 * 60_000;
 /** Fewer may be a wait for another service. */
 const crashes_min = 3;
-/** By then features have said whether a task waits for a node in vain. */
-const placement_ms = 30_000;
 
 export interface SpecOutcome {
   state: 'pending' | 'succeeded' | 'failed';
   /** Why it has failed, with the name of the service or its task. */
   message?: string;
-  /** It is pending only because no node can take some of its tasks, and no update waits for them. */
-  isUnplaced?: boolean;
-  /** When it may change by time alone, in milliseconds since 1970. */
-  changesAt_ms?: number | undefined;
 }
 
 /** Whether the service's present spec works, by what its tasks have done so far. Not for services with a schedule. */
@@ -42,16 +36,11 @@ export function judgeSpec(of: JudgedService): SpecOutcome {
   const { service, now_ms } = of;
   if (isSuspended(service)) return { state: 'pending' };
   const slots = new ServiceSlots(of);
-  const { FinalFailure, IsReached, Waiting } = judgeProgress(slots);
+  const { FinalFailure, IsReached } = judgeProgress(slots);
   if (FinalFailure) return { state: 'failed', message: `${service.Spec?.Name}: ${FinalFailure.Message}` };
   const unproven = slots
     .wanted()
     .filter((slot) => !slots.isComplete(slot) && (provenAt(slots, slot) ?? Infinity) > now_ms);
-  const times = unproven.map(
-    (slot) => provenAt(slots, slot) ?? (Waiting ? Date.parse(slot[0].CreatedAt) + placement_ms : 0),
-  );
-  const last_ms = times.reduce((last, time) => Math.max(last, time), 0);
-  const changesAt_ms = last_ms > now_ms ? last_ms : undefined;
   const update = service.UpdateStatus;
   const deaf = findTaskNotListening(slots);
   if (deaf && (hasWaited(deaf, lateListening_ms) || hasLostItsPorts(deaf)) && !isUpdating(update))
@@ -65,14 +54,12 @@ export function judgeSpec(of: JudgedService): SpecOutcome {
       return { state: 'succeeded' };
   }
   if (isPaused(update) && !hasReason(update, 'by-user'))
-    return { state: 'failed', message: culpritOf(of) ?? `${service.Spec?.Name}: ${update?.Message}`, changesAt_ms };
+    return { state: 'failed', message: culpritOf(of) ?? `${service.Spec?.Name}: ${update?.Message}` };
   const looping = unproven.find((slot) => isLooping(slots, slot));
-  const waitsInVain = Waiting?.For === 'node' && changesAt_ms === undefined && !isUpdating(update);
-  const isUnplaced = waitsInVain && unproven.every(([task]) => task.NodeID === '');
-  if (looping === undefined) return { state: 'pending', changesAt_ms, isUnplaced };
+  if (looping === undefined) return { state: 'pending' };
   const [crashed] = crashesOf(slots, looping);
   const message = `${slots.nameOf(looping[0])} ${crashed ? explainFailure(crashed).Message : 'keeps failing'}`;
-  return { state: 'failed', message, changesAt_ms };
+  return { state: 'failed', message };
 }
 
 /** The failure of the task for which the service's update was paused or rolled back. */

@@ -4,8 +4,7 @@ import { timestamp } from '../../../model/async/clock.js';
 import { complete } from '../../../model/encoding/codec.js';
 import type { GitRun, GitSettings, GitSource } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
-import { deploymentsOf } from '../../stacks/history/entries.js';
-import { userDeploymentsOf } from '../../stacks/history/user-deployments.js';
+import { deploymentsOf, userDeploymentsOf } from '../../stacks/history/entries.js';
 import type { DeployJob, ProgramReport, ProgramResult } from '../protocol.js';
 import {
   findUnpulledRun,

@@ -2,7 +2,7 @@ import { toJSON } from '../../../model/encoding/message-json.js';
 import { imageLabel } from '../../../model/service/stack-label.js';
 import type { DeployStep, Service } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
-import { userDeploymentsOf } from '../history/user-deployments.js';
+import { userDeploymentsOf } from '../history/entries.js';
 import { shownSpec } from './object-changes.js';
 import type { Rehearsal } from './rehearsal.js';
 

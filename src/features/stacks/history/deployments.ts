@@ -6,10 +6,9 @@ import { type View, wholeView } from '../../../store/view.js';
 import type { Rehearsal } from '../deploy/rehearsal.js';
 import { objectsOfStack } from '../stack-objects.js';
 import { servicesChangedSince } from './differences.js';
-import { contentOf, deploymentsOf, entries_max, newEntry, removeEntry } from './entries.js';
+import { contentOf, deploymentsOf, entries_max, newEntry, removeEntry, userDeploymentsOf } from './entries.js';
 import { lastWorking, rollbackCandidates } from './rollback-target.js';
 import { isImageUpdate } from './summary.js';
-import { userDeploymentsOf } from './user-deployments.js';
 
 /**
  * Records a stack that has no history as it was found, so that its first deployment can be rolled back too.

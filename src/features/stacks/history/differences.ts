@@ -8,7 +8,7 @@ import { serviceChanges } from '../deploy/object-changes.js';
 import { contentOf } from './entries.js';
 
 /** The names of the services that only one of the two has, or that have a change which `counts`. Forced updates and logins never do. */
-export function differingServices(
+function differingServices(
   view: View,
   contents: readonly [StackContent, StackContent],
   counts: (change: PreviewChange, service: string) => boolean = () => true,

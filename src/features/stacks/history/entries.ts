@@ -10,6 +10,7 @@ import type {
 } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { objectsOfStack } from '../stack-objects.js';
+import { isImageUpdate } from './summary.js';
 
 /** Of users' deployments, and of automatic image updates besides. */
 export const entries_max = 10;
@@ -18,6 +19,10 @@ export const entries_max = 10;
 export function deploymentsOf(view: View, stack: string): Deployment[] {
   return objectsOfStack(view, 'Deployment', stack).sort((a, b) => a.Number - b.Number);
 }
+
+/** The oldest first, without automatic image updates. */
+export const userDeploymentsOf = (view: View, stack: string): Deployment[] =>
+  deploymentsOf(view, stack).filter((one) => !isImageUpdate(one));
 
 export const specIn = (entry: Deployment | undefined, name: string) =>
   entry?.Content?.Services.find(({ Spec }) => Spec!.Name === name)?.Spec;
@@ -47,7 +52,7 @@ export function contentOf(view: View, stack: string, services = objectsOfStack(v
 }
 
 /** A copy with the names of its networks. */
-export function withNetworkNames(view: View, stored: ServiceSpec): ServiceSpec {
+function withNetworkNames(view: View, stored: ServiceSpec): ServiceSpec {
   const spec = complete('ServiceSpec', stored);
   for (const attachment of networkAttachmentsOf(spec) as NetworkAttachmentConfig[]) {
     attachment.Target = view.get('Network', attachment.Target)?.Spec?.Name ?? attachment.Target;

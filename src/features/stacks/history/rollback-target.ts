@@ -6,9 +6,8 @@ import { scheduleOf } from '../../../model/service/schedule.js';
 import type { Deployment, DeployStep } from '../../../model/types.js';
 import { type View, wholeView } from '../../../store/view.js';
 import { contentsDiffer, servicesChangedSince } from './differences.js';
-import { deploymentsOf } from './entries.js';
+import { deploymentsOf, userDeploymentsOf } from './entries.js';
 import { describeOutcome, isImageUpdate, mayHaveWorked, outcomeStateOf } from './summary.js';
-import { userDeploymentsOf } from './user-deployments.js';
 
 /** Those that differ from the last one, the newest first. Comparing large stacks is slow, so it ends at the first that may have worked. */
 export function rollbackCandidates(view: View, deployments: readonly Deployment[]): Deployment[] {
