@@ -96,7 +96,7 @@ function notListeningProblem(of: JudgedService, affected: Task[], running: numbe
   const setting = label ? `the label ${label}` : "the service's port";
   const advice = listensOnlyElsewhere(task)
     ? 'Make the program listen on 0.0.0.0: at its current address, clients outside its container cannot reach it.'
-    : `Unless it is still starting, make the program listen on 0.0.0.0 at that port, or correct ${setting}. If the port is meant to be closed, or opens only once the old task has stopped, give the service the label shoal.listen=off.`;
+    : `Unless it is still starting, make the program listen on 0.0.0.0 at that port, or correct ${setting}. If the port opens only once the old task has stopped, use the update order stop-first. If it is meant to be closed, give the service the label shoal.listen=off.`;
   return serviceProblem('not-listening', service, {
     Severity: isFailing ? 'error' : 'warning',
     Message: `${new ServiceSlots(of).nameOf(task)} ${why.text}`,

@@ -1,9 +1,10 @@
+import { isOneOf } from '../../model/collections.js';
 import { factsOf, hasReason, reasonCodeOf } from '../../model/reasons/reasons.js';
 import type { Problem, UpdateReport } from '../../model/status/report.js';
 import { hasTaskFailed } from '../../model/status/rollout.js';
 import { asShownInProgress } from '../../model/task/readiness.js';
 import { capital } from '../../model/text.js';
-import type { Service, Task, UpdateStatus } from '../../model/types.js';
+import type { Task, UpdateStatus } from '../../model/types.js';
 import { adviceByReason, causeOf, stepWords } from './advice.js';
 import { serviceProblem } from './judgement.js';
 import { isTaskWanted, runsOnLiveNode, type ServiceSlots, stateTimeOf } from './service-slots.js';
@@ -80,7 +81,7 @@ export function pausedUpdateProblem(slots: ServiceSlots, update: UpdateReport | 
   const name = service.Spec?.Name;
   const isRollback = update.State === 'rollback_paused';
   const canUndo = !isRollback && !hasPreviousSpecFailed(slots);
-  const { Details, advice, Facts } = explainStop(service, update);
+  const { Details, advice, Facts } = explainStop(slots, update);
   const path = factsOf(service.UpdateStatus, 'data-may-be-migrated')?.path;
   const caution = path
     ? `It was not rolled back: it may have migrated the data in ${path}, which the previous version must be able to read. `
@@ -102,7 +103,7 @@ export function rolledBackProblem(slots: ServiceSlots, update: UpdateReport | un
   if ((reasonCodeOf(service.UpdateStatus) ?? 'stop-first') === 'stop-first') return undefined;
   // Until its release has ended, the service may yet go forward again.
   if (service.OpenRelease || !slots.isWithin(update.StartedAt, rollbackShown_ms)) return undefined;
-  const { Details, advice, Facts } = explainStop(service, update);
+  const { Details, advice, Facts } = explainStop(slots, update);
   const name = service.Spec?.Name;
   const isOver = update.State === 'rollback_completed';
   return serviceProblem('update-rolled-back', service, {
@@ -115,14 +116,27 @@ export function rolledBackProblem(slots: ServiceSlots, update: UpdateReport | un
   });
 }
 
+const stopFirstAdvice =
+  'If the program cannot run beside its old task, for example because of a lock, set "order: stop-first" in its update_config.';
+
+/** Whether Shoal has chosen to start the new tasks first, and a task from before the failure still runs. */
+function hasOverlappedByDefault({ service, tasks }: ServiceSlots): boolean {
+  const { Release, Spec, UpdateStatus } = service;
+  if (!Release?.StartsFirst || Spec!.UpdateConfig?.Order) return false;
+  return tasks.some(({ Status, CreatedAt }) => Status?.State === 'running' && CreatedAt < UpdateStatus!.StartedAt);
+}
+
 /** Why an update was paused or rolled back. Its own reasons outlast the task history. */
-function explainStop({ UpdateStatus, CanaryStatus, Release }: Service, { State, Culprit, Message }: UpdateReport) {
+function explainStop(slots: ServiceSlots, { State, Culprit, Message }: UpdateReport) {
+  const { UpdateStatus, CanaryStatus, Release } = slots.service;
   const Status = {
     Reasons: UpdateStatus?.Reasons.filter(
       ({ Code }) => !['task-failed', 'canaries-failed', 'stop-first', 'data-may-be-migrated'].includes(Code),
     ),
   };
-  const [reason, advice] = [causeOf(Status), adviceByReason({ Status })];
+  const reason = causeOf(Status);
+  const mayLackLock = isOneOf(reason, ['exited', 'not-listening', 'unhealthy']) && hasOverlappedByDefault(slots);
+  const advice = [adviceByReason({ Status }), mayLackLock && stopFirstAdvice].filter(Boolean).join(' ');
   const facts = Object.entries((reason && factsOf(Status, reason)) ?? {}).map(
     ([name, value]) => `; ${name}: ${value || 'none'}`,
   );

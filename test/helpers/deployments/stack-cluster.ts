@@ -42,6 +42,8 @@ export class StackCluster {
   imageOf: (task: Task) => string = () => '';
   imageDigestOf: (task: Task) => string | undefined = () => undefined;
   isBroken = (image: string): boolean => image.startsWith(brokenImage);
+  /** What else a node reports of a task that begins to run. */
+  statusAtStart = (_task: Task): object => ({});
   /** Whether the tasks of jobs do not complete. */
   keepsRunning = false;
   /** Whether nodes fail to pull it. */
@@ -219,6 +221,7 @@ export class StackCluster {
         Timestamp: Time,
         Image: this.imageOf(task),
         ImageDigest: this.imageDigestOf(task),
+        ...(State === 'running' && this.statusAtStart(task)),
       };
       return State ? [{ Action: 'observe', Task: { ID: task.ID, Status } }] : [];
     });

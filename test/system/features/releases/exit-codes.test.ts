@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { reason } from '../../../../src/model/reasons/reasons.js';
 import { ReleasingCluster } from '../../../helpers/deployments/releasing-cluster.js';
 
 const routed = 'deploy: {labels: {shoal.http.host: shop.test, shoal.http.port: "80"}}';
@@ -63,9 +64,32 @@ describe('a command that waits for a release', () => {
     });
   }
 
+  const exit = { State: 'failed', Err: 'task: non-zero exit (1)', Reasons: [reason('exited', { exitCode: '1' })] };
+  const deaf = { Listening: { Awaited: [80], Closed: [80], WaitedMilliseconds: 300_000 } };
+  const ordered = (order: string) => routed.replace('{labels', `{update_config: {order: ${order}}, labels`);
+  for (const [what, status, settings, isAdvised] of [
+    ['exits beside its old task', exit, routed, true],
+    ['never listens beside its old task', deaf, routed, true],
+    ['exits after its old task has stopped', exit, ordered('stop-first'), false],
+    ['exits with the order that its file states', exit, ordered('start-first'), false],
+  ] as const) {
+    it(`${isAdvised ? 'names' : 'does not name'} stop-first if a routed program ${what}`, async () => {
+      const listening = { Listening: { Ports: [80] } };
+      cluster.statusAtStart = ({ Spec }) => (cluster.buildOf({ TaskTemplate: Spec }) === '2' ? status : listening);
+      await deploy(service('web', '1', settings));
+      const { code, err } = await cluster.wait(file(service('web', '2', settings)));
+      assert.deepEqual([code, cluster.build], [1, '1'], err);
+      for (const text of [err, (await cluster.shoal('status')).out])
+        assert.equal(/set\s+"order:\s+stop-first"/.test(text), isAdvised, text);
+    });
+  }
+
   it('waits for a first version that starts slowly', async () => {
     const slow = (at: number) => (at < 270 ? closed('0.0.0.0:9090') : { Ports: [80] });
-    assert.equal(await waitWith(file(service('web', '1', routed)), slow), '0 ');
+    assert.match(
+      await waitWith(file(service('web', '1', routed)), slow),
+      /^0 warning: shop_web.1 is not ready yet, and its listen timeout ends within a minute\n( {2}.*\n)+$/,
+    );
   });
 
   it('does not wait for a port that is only published', async () => {
