@@ -5712,6 +5712,9 @@ components:
         Message:
           type: string
           description: the service that determined the outcome, and why
+        IsRolledBack:
+          type: boolean
+          description: it has failed, and all its services have gone back
     DeploymentSource:
       type: object
       properties:
@@ -8943,7 +8946,7 @@ components:
             $ref: "#/components/schemas/Deployment"
         ChangedServices:
           type: array
-          description: services changed directly since the last deployment, other than by scaling
+          description: services changed directly since the last deployment that was not rolled back, other than by scaling
           items:
             type: string
       required:

@@ -45,7 +45,8 @@ export function withFormerSpecs(
 
 /** What the history shows of a release. */
 export function outcomeOf({ Phase, WatchedUntil, Fault, Remark }: Release): DeploymentOutcome {
-  if (Phase === 'rolled-back') return { State: 'failed', Message: `rolled back: ${Fault?.Message}` };
+  if (Phase === 'rolled-back')
+    return { State: 'failed', Message: `rolled back: ${Fault?.Message}`, IsRolledBack: true };
   if (Phase === 'failed') return { State: 'failed', Message: `${Fault?.Message}${Remark && `. ${Remark}`}` };
   if (Phase === 'superseded') return { State: Fault ? 'failed' : 'superseded', Message: Fault?.Message ?? '' };
   return { State: WatchedUntil ? 'succeeded' : 'pending', Message: '' };

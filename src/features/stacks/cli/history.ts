@@ -7,7 +7,7 @@ import type { ApiType } from '../../../model/encoding/api-type.js';
 import { describeAuthor, shortCommit } from '../../../model/events/describe.js';
 import type { Deployment } from '../../../model/types.js';
 import { shortTime } from '../../../model/wording.js';
-import { describeOutcome, isImageUpdate, outcomeStateOf, summaryOf } from '../history/summary.js';
+import { currentOf, describeOutcome, isImageUpdate, outcomeStateOf, summaryOf } from '../history/summary.js';
 import { getHistory } from './apply/send.js';
 
 const optionalColumns = ['Commit', 'Message'] as const;
@@ -27,7 +27,13 @@ const listingOf = (stack: string, all: readonly ApiType<Deployment>[]): ListForm
     { name: 'Time', header: 'TIME', value: ({ CreatedAt }) => shortTime(CreatedAt) },
     { name: 'By', header: 'BY', value: ({ Author }) => (Author ? describeAuthor(Author) : '') },
     { name: 'Changes', header: 'CHANGES', value: (deployment) => summaryOf(stack, deployment) },
-    { name: 'Outcome', header: 'OUTCOME', value: (deployment) => oneLine(describeOutcome(deployment)) },
+    {
+      name: 'Outcome',
+      header: 'OUTCOME',
+      value: (deployment) => oneLine(describeOutcome(deployment)),
+      cell: (one) => `${describeOutcome(one)}${one === currentOf(all) && one !== all.at(-1) ? ', current' : ''}`,
+    },
+    { name: 'Current', header: 'CURRENT', value: (deployment) => deployment === currentOf(all) },
     { name: 'State', header: 'STATE', value: outcomeStateOf },
     {
       name: 'Commit',
@@ -51,7 +57,7 @@ export const stackHistory: CommandSpec = {
       );
     }
     context.out.write(await formatList(listingOf(stack, Deployments), Deployments, values));
-    const last = Deployments.findLast((one) => !isImageUpdate(one));
+    const last = currentOf(Deployments.filter((one) => !isImageUpdate(one)));
     if (last === undefined || ChangedServices.length === 0) return;
     context.err.write(
       `Changed since the last deployment, for example by "docker stack deploy", "service update" or the rollback of a failed update: ${ChangedServices.join(', ')}\n`,

@@ -8,7 +8,7 @@ import { objectsOfStack } from '../stack-objects.js';
 import { servicesChangedSince } from './differences.js';
 import { contentOf, deploymentsOf, entries_max, newEntry, removeEntry, userDeploymentsOf } from './entries.js';
 import { lastWorking, rollbackCandidates } from './rollback-target.js';
-import { isImageUpdate } from './summary.js';
+import { currentOf } from './summary.js';
 
 /**
  * Records a stack that has no history as it was found, so that its first deployment can be rolled back too.
@@ -71,7 +71,7 @@ export function shownHistory(view: View, stack: string): StackHistory {
     Steps: deployment.Steps.filter(({ Action }) => Action !== 'none').map((step) => ({ ...step, Warnings: [] })),
   }));
   const whole = wholeView(view); // what is covered for the caller would differ
-  const last = whole.get('Deployment', Deployments.findLast((one) => !isImageUpdate(one))?.ID ?? '');
+  const last = whole.get('Deployment', currentOf(userDeploymentsOf(view, stack))?.ID ?? '');
   const ChangedServices = last ? servicesChangedSince(whole, last) : [];
   return { Deployments, ChangedServices };
 }

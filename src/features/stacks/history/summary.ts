@@ -14,6 +14,11 @@ export const isImageUpdate = ({ Author }: Deployment | ApiType<Deployment>): boo
 export const outcomeStateOf = ({ Outcome }: Deployment | ApiType<Deployment>): DeploymentState =>
   Outcome?.State ?? 'unknown';
 
+/** The last entry that was not rolled back. `entries`: the oldest first. */
+export const currentOf = <Entry extends Deployment | ApiType<Deployment>>(
+  entries: readonly Entry[],
+): Entry | undefined => entries.findLast(({ Outcome }) => !Outcome?.IsRolledBack);
+
 export const mayHaveWorked = (entry: Deployment): boolean => isOneOf(outcomeStateOf(entry), ['succeeded', 'unknown']);
 
 /** Such as `failed (shop_web.1 failed with exit code 1)`. */

@@ -8,10 +8,9 @@ import { requestJSON } from '../../../dashboard/data/api.js';
 import { actorText } from '../../../dashboard/data/format.js';
 import { useCluster } from '../../../dashboard/data/live-connection.js';
 import { mayAct } from '../../../dashboard/data/session.js';
-import { isOneOf } from '../../../model/collections.js';
 import type { ApiType } from '../../../model/encoding/api-type.js';
 import type { Deployment, StackHistory } from '../../../model/types.js';
-import { isImageUpdate, outcomeStateOf, summaryOf } from '../history/summary.js';
+import { currentOf, isImageUpdate, outcomeStateOf, summaryOf } from '../history/summary.js';
 import { deployingRole, stackPath, type TriedChange, tryChange } from './requests.js';
 import { StepsDialog } from './steps-dialog.js';
 
@@ -35,13 +34,9 @@ export function History({ stack }: { stack: string }) {
       (error: Error) => setProblem(error.message),
     );
   };
-  const current = deployments.findLast(
-    (one) => !isImageUpdate(one) || !isOneOf(outcomeStateOf(one), ['failed', 'superseded']),
-  );
+  const current = currentOf(deployments);
   const rollback = (deployment: ShownDeployment) =>
-    deployment === current && changed.length === 0 ? (
-      <span class="muted">current</span>
-    ) : (
+    (deployment !== current || changed.length > 0) && (
       <button type="button" class="small" onClick={() => tryRollback(deployment.Number ?? 0)}>
         Roll back
       </button>
@@ -64,7 +59,11 @@ export function History({ stack }: { stack: string }) {
             isWide: true,
             render: (deployment) => <Summary stack={stack} deployment={deployment} />,
           },
-          { title: 'Outcome', isSelfEvident: true, render: (deployment) => <Outcome deployment={deployment} /> },
+          {
+            title: 'Outcome',
+            isSelfEvident: true,
+            render: (one) => <Outcome deployment={one} isCurrent={one === current} />,
+          },
           { title: '', isHidden: !mayAct(deployingRole), render: rollback },
         ]}
       />
@@ -115,9 +114,9 @@ function useHistory(stack: string): ApiType<StackHistory> | undefined {
   return history;
 }
 
-function Outcome({ deployment }: { deployment: ShownDeployment }) {
+function Outcome({ deployment, isCurrent }: { deployment: ShownDeployment; isCurrent: boolean }) {
   const state = outcomeStateOf(deployment);
-  return <Status tone={tones[state] ?? 'idle'}>{state}</Status>;
+  return <Status tone={tones[state] ?? 'idle'}>{isCurrent ? `${state}, current` : state}</Status>;
 }
 
 function authorOf(deployment: ShownDeployment): string {

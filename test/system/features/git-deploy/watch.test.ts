@@ -181,6 +181,24 @@ describe('a stack that watches a git repository', () => {
     assert.deepEqual([image(), await codes()], [brokenImage, []]);
   });
 
+  it('shows a commit as failed once its release is rolled back during the watch', async () => {
+    await watchStateless();
+    const commit = await cluster.push(stateless('web:2'));
+    assert.deepEqual(await states(), ['succeeded', 'succeeded']);
+    cluster.isBroken = (name) => name.startsWith('web:2');
+    const { store, api } = cluster;
+    const tasks = [...store.tasksOfService(store.byName('Service', 'shop_web')!.ID)];
+    const { ID } = tasks.find(({ Status }) => Status?.State === 'running')!;
+    const Time = new Date(cluster.clock.now()).toISOString();
+    const Operations = [{ Action: 'observe', Task: { ID, Status: { State: 'failed' as const, Timestamp: Time } } }];
+    api.backend.commit({ Operations, Origin: 'dispatcher', Time });
+    await cluster.rest(120);
+    assert.deepEqual([image(), await states()], ['web:1', ['succeeded', 'failed']]);
+    assert.match(await cluster.shoal('git ls'), new RegExp(`${commit.slice(0, 8)} .* failed`));
+    assert.match(await cluster.shoal('git inspect shop'), /Run 2 failed.*\n +rolled back: shop_web/);
+    assert.deepEqual(await codes(), ['git-deployment-failed']);
+  });
+
   itInFull('polls once a minute for all stacks of a repository', async () => {
     const stacks = ['a', 'b', 'c'];
     cluster.tree.commit(

@@ -32,6 +32,17 @@ describe('a release that fails after its deployment has succeeded', () => {
     }
   }
 
+  it('leaves the deployment before it as the current one, and later changes are measured against that', async () => {
+    await release(failsLater);
+    assert.deepEqual(await cluster.history('{{.Current}}'), ['false', 'true']);
+    cluster.visit(60);
+    const { out, err } = await cluster.shoal('stack history shop');
+    assert.match(out, /^1 .* succeeded, current\n2 .* failed \(rolled back: .*\)\n$/m);
+    assert.deepEqual([await cluster.history('{{.Current}}'), err], [['true', 'false'], '']);
+    await cluster.change('service update -d --env-add A=1 shop_web');
+    assert.match((await cluster.shoal('stack history shop')).err, /: shop_web\nTo undo that: .* --to 1 shop\n$/);
+  });
+
   it('shows in history, status and notifications, and is skipped by rollbacks', async () => {
     await release(failsLater);
     const { store, clock } = cluster;
