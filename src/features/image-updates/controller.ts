@@ -8,7 +8,7 @@ import { asBackgroundWrite } from '../../model/service/background-writes.js';
 import { followsImage } from '../../model/service/image-following.js';
 import type { OperationInit, Service, Task } from '../../model/types.js';
 import type { Change, View } from '../../store/view.js';
-import { recordImageUpdates } from '../stacks/history/image-updates.js';
+import { recordFailedRun, recordImageUpdates } from '../stacks/history/image-updates.js';
 import { findingsOf } from './checks/findings.js';
 import { followedImageOf } from './followed-image.js';
 import { followPolicyOf } from './labels.js';
@@ -47,7 +47,7 @@ class ImageUpdateController implements Controller {
       if (followPolicyOf(service.Spec) === undefined) continue;
       const rolledBack = afterFailedFirstRun(view, service, now);
       if (rolledBack !== undefined) {
-        Operations.push(updateIfUnchanged('Service', rolledBack));
+        Operations.push(updateIfUnchanged('Service', rolledBack), ...recordFailedRun(view, rolledBack));
         continue;
       }
       const verdict = imageVerdictOf(view, service, findingsOf(view, service), now)!;

@@ -1,8 +1,10 @@
 import { complete } from '../../../model/encoding/codec.js';
 import { outcomeOf } from '../../../model/service/release.js';
+import { isScheduledJob } from '../../../model/service/schedule-labels.js';
 import { stackOf } from '../../../model/service/stack-label.js';
 import type { Deployment, DeploymentFeed, ImageTrial, Service } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
+import { outcomeOfFailedRun } from '../../stacks/history/image-updates.js';
 import { automaticAuthor } from '../../stacks/history/summary.js';
 
 /** The image updates of services outside stacks, as a stack's history would have them. `decided`: those with a new outcome. */
@@ -18,11 +20,17 @@ export function judgeImageTrials(view: View, feed: DeploymentFeed): { Trials: Im
     const release = [...view.list('Release')].find(
       ({ ServiceIDs, CreatedAt }) => ServiceIDs.includes(entry.Steps[0]!.ID) && CreatedAt >= trial.StartedAt,
     );
-    const Outcome = release ? outcomeOf(release) : entry.Outcome!;
+    const ofRelease = release ? outcomeOf(release) : entry.Outcome!;
+    const Outcome = current.has(key) && hasFailedRun(view, trial) ? outcomeOfFailedRun(trial.Service) : ofRelease;
     if (Outcome.State !== trial.State) decided.push({ ...entry, Outcome });
     if (current.has(key)) Trials.push({ ...trial, State: Outcome.State });
   }
   return { Trials, decided };
+}
+
+function hasFailedRun(view: View, { Service: name, State }: ImageTrial): boolean {
+  const { Spec, UpdateStatus } = view.byName('Service', name)!;
+  return isScheduledJob(Spec!.Labels) && (State === 'failed' || UpdateStatus?.State === 'rollback_completed');
 }
 
 function trialOf(service: Service, since: string): ImageTrial | undefined {

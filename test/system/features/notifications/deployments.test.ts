@@ -96,6 +96,30 @@ describe('notifications of deployments', () => {
     assert.deepEqual([story('hook').sort(), story('others')], [expected.map((one) => `image-update ${one}`), []]);
   });
 
+  it('agree with the history that the image updates of a scheduled job have failed with its next run', async () => {
+    const labels = 'labels: {shoal.image.follow: digest, shoal.schedule: "@daily"}';
+    await cluster.deploy('1', `restart: "no", deploy: {${labels}}`);
+    const flags = '--image-follow digest --schedule @daily --restart-condition none';
+    await cluster.change(`service create -d --name lone ${flags} ${app}:1`);
+    const passDay = async () => {
+      cluster.clock.skip(24 * 3_600_000);
+      await pass();
+    };
+    await passDay();
+    await add('hook', '--image-updates');
+    for (const build of ['bad', 'bad too']) cluster.release('1', build);
+    await pass();
+    taken = [];
+    await passDay();
+    const history = await cluster.history('{{.State}}~{{.Current}}');
+    assert.deepEqual([cluster.build, history], ['1', ['succeeded true', 'failed false', 'failed false']]);
+    assert.deepEqual(story('hook').sort(), [
+      'image-update 2 failed',
+      'image-update 3 failed',
+      'image-update lone failed',
+    ]);
+  });
+
   it('are text in Slack and ntfy, and end when switched off', async () => {
     await add('chat', '--deployments', 'slack');
     await add('phone', '--deployments', 'ntfy');
