@@ -18,7 +18,7 @@ import { isSuspended } from '../../model/service/downtime.js';
 import { hasGoneBack, isWatched } from '../../model/service/release.js';
 import { isJob } from '../../model/service/service-mode.js';
 import type { Release, ReleasePhase, Service } from '../../model/types.js';
-import { comparePrevious, hasFailedToGoBack, hasGoneBackFully } from './comparison.js';
+import { comparePrevious, failsRequests, hasFailedToGoBack, hasGoneBackFully, haveLasted } from './comparison.js';
 import { awaitsTrial, type Fault, findFault, isWell, wasDisturbed, works } from './faults.js';
 import {
   goBack,
@@ -40,7 +40,7 @@ const isUndecided = ({ Phase }: Release) => isOneOf(Phase, ['rolling', 'comparin
 /** Plans the next step of the release. */
 export function advanceRelease(plan: ReleasePlan): void {
   const { release, members } = plan;
-  if (isUndecided(release) && plan.leavers.length > 0) supersede(plan);
+  if (isOvertaken(plan)) supersede(plan);
   else if (release.IsAccepted && isOneOf(release.Phase, ['watching', 'comparing', 'failed'])) accept(plan);
   // The errors of a stack that is being stopped say nothing, and a stopped one shows nothing.
   else if (release.Phase === 'watching' && members.some(({ Stop }) => Stop)) end(plan, 'succeeded');
@@ -125,8 +125,10 @@ function revert(plan: ReleasePlan): void {
   for (const service of plan.members) if (service.OpenRelease!.Step === 'compared') plan.setStep(service, 'undone');
   if (plan.hasChanges || !goBack(plan, plan.members)) return;
   const undone = plan.members.filter((service) => hasGoneBack(service) && !isJob(service.Spec!.Mode));
-  for (const service of undone) if (hasFailedToGoBack(plan, service)) goForward(plan, service);
-  if (plan.hasChanges || !undone.every((service) => hasGoneBackFully(plan, service))) return;
+  for (const service of undone)
+    if (hasFailedToGoBack(plan, service) || failsRequests(plan, service)) goForward(plan, service);
+  if (plan.hasChanges || !undone.every((service) => hasGoneBackFully(plan, service)) || !haveLasted(plan, undone))
+    return;
   const staying = plan.members.filter((service) => !hasGoneBack(service));
   if (staying.length === 0) end(plan, 'rolled-back');
   else {
@@ -158,9 +160,17 @@ function accept(plan: ReleasePlan): void {
     if (!isPartlyBack) goForward(plan, service);
     if (isPaused(plan.member(service.ID).UpdateStatus)) resumeMember(plan, plan.member(service.ID));
   }
-  for (const service of plan.members) leave(plan, service);
+  for (const service of plan.members)
+    leave(plan, { ...service, Release: service.Release && { ...service.Release, RollsBack: false } });
   if (isPartlyBack) plan.enter('failed', { IsAccepted: false });
   else end(plan, 'succeeded');
+}
+
+/** Only a deployment, which says what all services are to be, or a change of a suspect ends a comparison. */
+function isOvertaken({ view, release, leavers }: ReleasePlan): boolean {
+  const decides = (service: Service | undefined) =>
+    !service || release.Fault!.SuspectIDs.includes(service.ID) || view.get('Deployment', service.OpenRelease?.ID ?? '');
+  return release.Phase === 'comparing' ? leavers.some(decides) : release.Phase === 'rolling' && leavers.length > 0;
 }
 
 /** The release that has overtaken this one takes over its other services, so that they still go back together. */

@@ -1,6 +1,7 @@
 // Going back must prove itself too.
 
 import { isPaused, isUpdating } from '../../manager/reconcile/policy.js';
+import { isRouted } from '../../manager/reconcile/routed-ports.js';
 import { failedProbeOf } from '../../manager/reconcile/updates/frontend-probes.js';
 import { judgeProgress } from '../../manager/status/judge-service.js';
 import { isTaskWanted } from '../../manager/status/service-slots.js';
@@ -17,6 +18,9 @@ const survival_ms = { more: 5_000, most: 120_000 };
 const probe_ms = 15_000;
 /** A quiet site gets a few requests within this time. */
 const requests_ms_max = 60_000;
+
+/** Failed requests lead to a verdict within this time. */
+const trial_ms = 25_000;
 
 type Verdict = 'better' | 'no better';
 
@@ -43,6 +47,22 @@ export function hasFailedToGoBack(plan: ReleasePlan, service: Service): boolean 
     isPaused(service.UpdateStatus) ||
     [...crashed, ...unstarted].some((task) => task.SpecVersion === service.SpecVersion)
   );
+}
+
+const isUncompared = ({ release }: ReleasePlan, { ID }: Service) => !release.Fault!.SuspectIDs.includes(ID);
+
+/** Whether the previous version of a site that was no suspect fails the requests that it served before. */
+export const failsRequests = (plan: ReleasePlan, service: Service): boolean =>
+  isUncompared(plan, service) &&
+  Boolean(service.OpenRelease!.OtherSpec) &&
+  isRouted(plan.view, service) &&
+  plan.seen.requestsOf(plan, service).judge() !== undefined;
+
+/** Whether the tasks that were started for services that were no suspects have had time to fail. */
+export function haveLasted(plan: ReleasePlan, undone: readonly Service[]): boolean {
+  const isNew = (task: Task) => isTaskWanted(task) && task.CreatedAt >= plan.release.PhaseAt;
+  const restarted = undone.filter((service) => isUncompared(plan, service) && plan.slotsOf(service).tasks.some(isNew));
+  return restarted.length === 0 || plan.seen.lasts('back', trial_ms);
 }
 
 /** Or as far as the cluster has room. */

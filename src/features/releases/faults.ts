@@ -57,9 +57,11 @@ function counts({ members }: ReleasePlan, service: Service): boolean {
   return !scheduleOf(service) && (!isRepeat(service) || members.every(isRepeat));
 }
 
-/** An idle service shows nothing before a request has woken it. */
+/** An idle service shows nothing before a request has woken it, and one that is being put back has yet to start. */
 export const awaitsTrial = (service: Service): boolean =>
-  service.ScaleStatus !== null && (hasUntriedUpdate(service) || isUpdating(service.UpdateStatus));
+  isUpdating(service.UpdateStatus)
+    ? service.ScaleStatus !== null || service.OpenRelease!.Step === 'kept'
+    : service.ScaleStatus !== null && hasUntriedUpdate(service);
 
 /** Whether all tasks have the service's spec, and have shown that they work. `isPatient`: also if its update has been paused. */
 export function works(plan: ReleasePlan, service: Service, { isPatient = false } = {}): boolean {

@@ -12,26 +12,33 @@ import { hasNewTaskSpec } from '../../model/service/release.js';
 import { stackOf } from '../../model/service/stack-label.js';
 import { expectedPortsOf } from '../../model/task/readiness.js';
 import type { Service } from '../../model/types.js';
-import type { View } from '../../store/view.js';
+import { memoizedByState, type View } from '../../store/view.js';
 import type { ReleasePlan } from './release-plan.js';
 
 /** SQL Server, MySQL, PostgreSQL, RabbitMQ, Redis, Elasticsearch and MongoDB. Their clients fail for as long as they load or recover their data. */
 const databasePorts = [1433, 3306, 5432, 5672, 6379, 9200, 27017];
 
-/** The servers that a release has replaced, and that `client` may use. One that declares dependencies is taken to declare all. */
-function releasedBackendsOf(view: View, client: Service): Service[] {
-  const used = new Set([client.Spec!.Name]);
-  for (const name of used)
-    for (const { service } of dependenciesOf(view.byName('Service', name)?.Spec?.Labels ?? {})) used.add(service);
+/** By stack: the servers without a route that a release has replaced. */
+const releasedServers = memoizedByState((view) => {
   const isBackend = (service: Service) => {
     const ports = [...view.tasksOfService(service.ID)].flatMap(
       (task) => task.Status?.Listening?.Ports ?? expectedPortsOf(task),
     );
     return ports.length > 0 && !ports.some((port) => databasePorts.includes(port)) && !isRouted(view, service);
   };
-  return (stackOf(client) ? stackServicesOf(view, client) : []).filter(
-    (one) =>
-      one.ID !== client.ID && hasNewTaskSpec(one) && (used.size === 1 || used.has(one.Spec!.Name)) && isBackend(one),
+  return Map.groupBy(
+    [...view.list('Service')].filter((one) => stackOf(one) && hasNewTaskSpec(one) && isBackend(one)),
+    stackOf,
+  );
+});
+
+/** Those that `client` may use. One that declares dependencies is taken to declare all. */
+function releasedBackendsOf(view: View, client: Service): Service[] {
+  const used = new Set([client.Spec!.Name]);
+  for (const name of used)
+    for (const { service } of dependenciesOf(view.byName('Service', name)?.Spec?.Labels ?? {})) used.add(service);
+  return (releasedServers(view).get(stackOf(client)) ?? []).filter(
+    (one) => one.ID !== client.ID && (used.size === 1 || used.has(one.Spec!.Name)),
   );
 }
 

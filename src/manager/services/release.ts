@@ -11,7 +11,7 @@ import { type View, wholeView } from '../../store/view.js';
 import { isPaused, isUpdating } from '../reconcile/policy.js';
 import { routedPortsOf } from '../reconcile/routed-ports.js';
 import { CurrentTasks } from '../reconcile/updates/current-tasks.js';
-import { forceUpdateOf } from '../reconcile/updates/own-changes.js';
+import { forceUpdateOf, hasUntriedUpdate } from '../reconcile/updates/own-changes.js';
 import { replacesTasks } from '../reconcile/updates/replaces-tasks.js';
 import { buildOf } from './job-runs.js';
 import { stopFirstCause, writableDataOf } from './release-strategy.js';
@@ -67,12 +67,17 @@ function settingsOf(view: View, service: Service, before = service, given = serv
 /** A release leads back to the last spec that worked, which an unproven release before it knows. */
 function wayBackOf(after: Service, update: ServiceUpdate): OpenRelease {
   const { before } = update;
-  if (!skipsLastRelease(update, after.Spec!))
+  if (!skipsLastRelease(update, after.Spec!)) {
+    // The way back may lead past a version that has failed after its release had ended.
+    const isPast =
+      after.PreviousSpec !== null && replacesTasks(before, after.PreviousSpec) && !hasUntriedUpdate(before);
     return complete('OpenRelease', {
       OtherSpec: after.PreviousSpec,
       OtherRegistryAuth: after.PreviousRegistryAuth,
       FormerSpecVersion: before.SpecVersion,
+      MayHaveMigrated: isPast && Boolean(writableDataOf(wholeView(update.view), before.Spec!)),
     });
+  }
   const open = before.OpenRelease!;
   const isFix = replacesTasks(before, after.Spec!);
   return isFix ? open : { ...open, OtherSpec: withSameChange(open.OtherSpec, before, after.Spec!) };

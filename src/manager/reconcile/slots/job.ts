@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { featureLevelOf, newestLevel } from '../../../model/feature-level.js';
 import { mayHaveWritten } from '../../../model/service/release.js';
 import { totalCompletions } from '../../../model/service/service-mode.js';
 import { hasExited } from '../../../model/task/restart-policy.js';
@@ -29,7 +30,8 @@ export function startJobTasks(reconciler: ServiceReconciler, job: ReplicatedJob)
 
 /** Keeps Service.JobRuns up to date. The tasks of a job that has gone back are not those of its spec. */
 export function recordJobRun(reconciler: ServiceReconciler): void {
-  const { service, slots, plan } = reconciler;
+  const { service, slots, plan, context } = reconciler;
+  if (featureLevelOf(context.view.cluster()) < newestLevel) return; // they would not be stored
   const tasks = [...slots.values()].flatMap((slot) => [...slot.tasks()]);
   const begun = tasks.find(
     (task) => hasContainerStarted(task) || task.Status?.RunningAt || (hasExited(task) && mayHaveWritten(task)),

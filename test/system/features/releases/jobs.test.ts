@@ -294,17 +294,20 @@ describe('the migration job of a release', () => {
     assert.equal(runsOf('job1'), 2);
   });
 
-  it('is awaited by a rollback with --run-jobs, and by the deployment after a rollback', async () => {
+  it('is awaited by a rollback with --run-jobs, and while it runs by every later release', async () => {
     await release('1');
     await release('2');
     cluster.keepsRunning = true;
     await cluster.change('stack rollback -d --run-jobs shop');
     assert.equal(serving(), '2');
-    await cluster.exits(0, 'stack rollback --to 1 shop');
-    assert.deepEqual([serving(), running('migrate').length], ['1', 1], 'a run that has begun goes on');
+    await cluster.change('stack rollback -d --to 1 shop');
+    assert.deepEqual([serving(), running('migrate').length], ['2', 1]);
+    assert.match((await cluster.shoal('stack ps --no-trunc shop')).out, /waits for the job shop_migrate of an earlier/);
+    cluster.report({ State: 'complete' }, 'shop_migrate');
+    cluster.pass(10);
+    assert.equal(serving(), '1');
     await release('2');
     assert.deepEqual([serving(), runsOf('job2')], ['1', 2]);
-    assert.match((await cluster.shoal('stack ps --no-trunc shop')).out, /waits for .*shop_migrate/);
   });
 
   it('that has failed holds up no rollback of a service or of the stack', async () => {

@@ -131,6 +131,69 @@ describe('the watch of a release', () => {
       assert.match((await cluster.shoal('stack accept shop')).err, /no release that is watched/);
     });
 
+  it('keeps an accepted worker that goes on crashing', async () => {
+    await release({ exitsAfter_s: 12 }, '');
+    cluster.visit(90, () => cluster.state === '1 comparing');
+    await cluster.change('stack accept shop', 0);
+    cluster.visit(30, () => cluster.builds()[0] === '2');
+    cluster.end(cluster.running()[0]!);
+    cluster.visit(30);
+    assert.equal(cluster.state, '2 succeeded');
+  });
+
+  const worker = (build: string) => `worker: {image: "${cluster.push(build)}"}`;
+  function crashTwice(name: string): void {
+    cluster.end(cluster.running(name)[0]!);
+    cluster.visit(25);
+    cluster.end(cluster.running(name)[0]!);
+  }
+
+  for (const [how, onNewSchema] of Object.entries({
+    crashes: { exitsAfter_s: 4 },
+    'fails requests': { errors: () => 1 },
+  }))
+    it(`puts back a site that was no suspect if its previous version ${how}`, async () => {
+      const old: Program = {};
+      await cluster.ship('1', old, routed(), worker('w1'));
+      cluster.visit(20);
+      await cluster.ship('2', {}, routed(), worker('w2'));
+      cluster.visit(10);
+      Object.assign(old, onNewSchema);
+      crashTwice('worker');
+      assert.equal(outcome(), '2 failed');
+      cluster.visit(10);
+      assert.deepEqual([cluster.builds(), cluster.builds('worker')], [['2'], ['w1']]);
+      assert.match((await cluster.history('{{.Outcome}}')).at(-1)!, /shop_web stays, because its previous version/);
+    });
+
+  it('finishes a comparison although the owner updates another service meanwhile', async () => {
+    const old: Program = {};
+    await cluster.ship('1', old, '', worker('w1'));
+    cluster.visit(20);
+    await cluster.ship('2', {}, '', worker('w2'));
+    cluster.visit(10);
+    old.exitsAfter_s = 10;
+    crashTwice('web');
+    cluster.visit(30, () => cluster.state === '1 comparing');
+    await cluster.change('service update -d --env-add A=1 shop_worker', 0);
+    assert.deepEqual([outcome(), cluster.builds(), cluster.builds('worker')], ['2 succeeded', ['2'], ['w2']]);
+  });
+
+  it('does not lead a failed fix back past a version that has run on the data', async () => {
+    const withData = 'volumes: ["/srv/data:/data"]';
+    await release({}, withData);
+    cluster.pass(305);
+    for (let crash = 0; crash < 5; crash++) {
+      cluster.visit(60, () => cluster.running().length > 0);
+      cluster.report({ State: 'failed' }, 'shop_web');
+    }
+    await cluster.ship('3', {}, withData);
+    cluster.visit(30, () => cluster.builds()[0] === '3');
+    cluster.report({ State: 'failed', IsDataUnchanged: true }, 'shop_web');
+    cluster.pass(40);
+    assert.equal(cluster.state, '3 failed');
+  });
+
   it('is awaited with --wait-watch', async () => {
     await cluster.ship('1');
     cluster.visit(30);

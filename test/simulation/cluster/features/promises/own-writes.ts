@@ -49,7 +49,12 @@ export const ownWritePromises: readonly GuidePromise[] = [
   {
     says: 'services: the state of an update stays until a user changes the service, or its release fails',
     onOwnWrite({ service }, before) {
-      if (isStepOfRelease(service, before)) return false;
+      // A release resumes an update that has failed while a database was away.
+      if (
+        isStepOfRelease(service, before) ||
+        (before.OpenRelease && isPaused(before) && stateOf(service) === 'updating')
+      )
+        return false;
       const [was, is] = [stateOf(before), stateOf(service)];
       const mayRestart = isCronjob(service) || labelOf(service, 'shoal.depends-on')?.endsWith(':restart');
       const isOver = was.endsWith('completed') && !(mayRestart && isRestarting(service));
