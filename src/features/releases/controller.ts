@@ -43,7 +43,7 @@ class ReleaseController implements Controller {
   readonly name = 'releases';
   readonly isPeriodic = true;
   /** By release. */
-  readonly #followed = new Map<string, { seen: Observation; steppedAt: number; dueAt: number }>();
+  readonly #followed = new Map<string, { phase: ReleasePhase; seen: Observation; steppedAt: number; dueAt: number }>();
 
   constructor(private readonly load: LoadSource | undefined) {}
 
@@ -86,10 +86,11 @@ class ReleaseController implements Controller {
     const known = this.#followed.get(ID);
     if (known && now < known.dueAt && now >= known.steppedAt) return [];
     const seen = known?.seen.phaseAt === PhaseAt ? known.seen : new Observation(PhaseAt, this.load);
+    if (known?.phase === 'rolling' && Phase === 'watching') seen.continueFrom(known.seen);
     const isOver =
       isOneOf(Phase, ['succeeded', 'rolled-back', 'superseded']) || (Phase === 'failed' && members.length === 0);
     const wait_ms = isOver ? interval_ms.succeeded : interval_ms[Phase];
-    this.#followed.set(ID, { seen, steppedAt: now, dueAt: now + wait_ms });
+    this.#followed.set(ID, { phase: Phase, seen, steppedAt: now, dueAt: now + wait_ms });
     if (isOver && members.length === 0)
       return now - Date.parse(PhaseAt) < wait_ms
         ? []

@@ -168,6 +168,7 @@ function failedStart(plan: ReleasePlan, service: Service): Fault | undefined {
   const { FinalFailure, Failures } = judgeProgress(slots);
   const keepsFailing =
     restartPolicyOf(service).maxAttempts === 0 &&
+    Failures.some(({ At }) => At >= plan.release.PhaseAt) &&
     slots.all.some(
       (slot) =>
         !slots.isComplete(slot) &&

@@ -37,6 +37,11 @@ export class Observation {
     private readonly load: LoadSource | undefined,
   ) {}
 
+  /** The requests that a release has failed while it rolled still count in its watch. */
+  continueFrom(earlier: Observation): void {
+    for (const [id, samples] of earlier.#samples) this.#samples.set(id, samples);
+  }
+
   beginStep(now_ms: number): void {
     [this.#now_ms, this.#held, this.#holding] = [now_ms, this.#holding, new Map()];
   }
