@@ -33,7 +33,7 @@ export function updatePolicyOf(service: Service): UpdatePolicy {
   const config = (rollingBack ? service.Spec?.RollbackConfig : service.Spec?.UpdateConfig) ?? null;
   const { RollsBack, Data } = service.Release ?? {}; // 0.5.0 sets both
   const isUnjudged = RollsBack && !Data && !service.OpenRelease && !service.UpdateStatus?.Restart;
-  const rollsBack = isOwnImageUpdate(service) || isUnjudged;
+  const rollsBack = (isOwnImageUpdate(service) && !service.OpenRelease?.Data) || isUnjudged;
   // A release that has worked, and was no worse than the version before it, is put back whatever its tasks do.
   const asked = service.OpenRelease?.Step === 'kept' ? 'continue' : config?.FailureAction;
   const startsFirst =

@@ -79,7 +79,7 @@ describe('stacks in the dashboard', () => {
     assert.equal(imageOf('blog_web'), 'web:1');
     await dialog().getByRole('button', { name: 'Deploy' }).click();
     await page.getByRole('row', { name: /^2 .*updated web.*; removed cache pending/ }).waitFor();
-    await page.getByRole('row', { name: /^1 .* superseded/ }).waitFor();
+    await page.getByRole('row', { name: /^1 .* pending/ }).waitFor();
     assert.deepEqual([imageOf('blog_web'), imageOf('blog_cache')], ['web:2', undefined]);
   });
 

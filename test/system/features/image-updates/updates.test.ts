@@ -6,7 +6,7 @@ import { updatedService } from '../../../../src/manager/services/write-service.j
 import { noLoad } from '../../../../src/manager/usage/service-load.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import { seededRandom } from '../../../../src/model/random.js';
-import type { Service } from '../../../../src/model/types.js';
+import type { Service, Task } from '../../../../src/model/types.js';
 import { app, FollowingCluster } from '../../../helpers/image-updates/following-cluster.js';
 
 const hour_ms = 3_600_000;
@@ -177,6 +177,25 @@ describe('a service that follows its image', () => {
       cluster.release('1.0.2', 'mended');
       assert.deepEqual(state(), ['mended', 'completed', 'up-to-date']);
     });
+
+    for (const [IsDataUnchanged, expected] of [
+      [true, '1.0.0'],
+      [false, '1.0.1'],
+    ] as const)
+      it(`has ${expected} if its data is ${IsDataUnchanged ? 'unchanged' : 'changed'}`, async () => {
+        await create('--mount type=volume,src=data,dst=/data');
+        cluster.push('1.0.1');
+        cluster.ask();
+        const isNew = ({ Spec, Status }: Task) =>
+          Status?.State === 'running' && cluster.buildOf({ TaskTemplate: Spec }) === '1.0.1';
+        while (![...cluster.store.list('Task')].some(isNew)) cluster.pass(0.1);
+        const { ID } = [...cluster.store.list('Task')].find(isNew)!;
+        const Time = new Date(cluster.clock.now()).toISOString();
+        const Task = { ID, Status: { State: 'failed' as const, IsDataUnchanged, Timestamp: Time } };
+        cluster.api.backend.commit({ Operations: [{ Action: 'observe', Task }], Origin: 'dispatcher', Time });
+        cluster.pass(30);
+        assert.equal(cluster.build, expected);
+      });
 
     it('gives it only to its canaries', async () => {
       await create(
