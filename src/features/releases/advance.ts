@@ -10,6 +10,7 @@
 //
 // A release also fails if it has no way back, and succeeds after all if its services recover. A change that overtakes it supersedes it.
 
+import { removedJobOf } from '../../manager/reconcile/placement/dependencies.js';
 import { isPaused } from '../../manager/reconcile/policy.js';
 import { isInTheFuture } from '../../manager/reconcile/time.js';
 import { judgeSpec } from '../../manager/status/spec-outcome.js';
@@ -18,7 +19,7 @@ import { isSuspended } from '../../model/service/downtime.js';
 import { hasGoneBack, isWatched } from '../../model/service/release.js';
 import { isJob } from '../../model/service/service-mode.js';
 import type { Release, ReleasePhase, Service } from '../../model/types.js';
-import { comparePrevious, failsRequests, hasFailedToGoBack, hasGoneBackFully, haveLasted } from './comparison.js';
+import { comparePrevious, failsAfterGoingBack, hasFailedToGoBack, hasGoneBackFully, haveLasted } from './comparison.js';
 import { awaitsTrial, type Fault, findFault, isWell, wasDisturbed, works } from './faults.js';
 import {
   goBack,
@@ -126,7 +127,7 @@ function revert(plan: ReleasePlan): void {
   if (plan.hasChanges || !goBack(plan, plan.members)) return;
   const undone = plan.members.filter((service) => hasGoneBack(service) && !isJob(service.Spec!.Mode));
   for (const service of undone)
-    if (hasFailedToGoBack(plan, service) || failsRequests(plan, service)) goForward(plan, service);
+    if (hasFailedToGoBack(plan, service) || failsAfterGoingBack(plan, service)) goForward(plan, service);
   if (plan.hasChanges || !undone.every((service) => hasGoneBackFully(plan, service)) || !haveLasted(plan, undone))
     return;
   const staying = plan.members.filter((service) => !hasGoneBack(service));
@@ -166,11 +167,12 @@ function accept(plan: ReleasePlan): void {
   else end(plan, 'succeeded');
 }
 
-/** Only a deployment, which says what all services are to be, or a change of a suspect ends a comparison. */
-function isOvertaken({ view, release, leavers }: ReleasePlan): boolean {
-  const decides = (service: Service | undefined) =>
-    !service || release.Fault!.SuspectIDs.includes(service.ID) || view.get('Deployment', service.OpenRelease?.ID ?? '');
-  return release.Phase === 'comparing' ? leavers.some(decides) : release.Phase === 'rolling' && leavers.length > 0;
+/** Only a deployment, which says what all services are to be, or a change of a suspect ends a comparison. The removal of a job is a fault. */
+function isOvertaken({ view, release, leavers, members }: ReleasePlan): boolean {
+  if (release.Phase === 'rolling') return leavers.length > 0 && !members.some((one) => removedJobOf(view, one));
+  if (release.Phase !== 'comparing') return false;
+  const hasAllSuspects = release.Fault!.SuspectIDs.every((id) => members.some(({ ID }) => ID === id));
+  return !hasAllSuspects || leavers.some((one) => view.get('Deployment', one?.OpenRelease?.ID ?? ''));
 }
 
 /** The release that has overtaken this one takes over its other services, so that they still go back together. */

@@ -52,7 +52,7 @@ export function hasFailedToGoBack(plan: ReleasePlan, service: Service): boolean 
 const isUncompared = ({ release }: ReleasePlan, { ID }: Service) => !release.Fault!.SuspectIDs.includes(ID);
 
 /** Whether the previous version of a site that was no suspect fails the requests that it served before. */
-export const failsRequests = (plan: ReleasePlan, service: Service): boolean =>
+export const failsAfterGoingBack = (plan: ReleasePlan, service: Service): boolean =>
   isUncompared(plan, service) &&
   Boolean(service.OpenRelease!.OtherSpec) &&
   isRouted(plan.view, service) &&

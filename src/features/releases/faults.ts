@@ -1,5 +1,6 @@
 // What speaks for a release, and what makes it look bad.
 
+import { removedJobOf } from '../../manager/reconcile/placement/dependencies.js';
 import { isPaused, isUpdating, restartPolicyOf } from '../../manager/reconcile/policy.js';
 import { isRouted } from '../../manager/reconcile/routed-ports.js';
 import { failedFrontendProbeOf } from '../../manager/reconcile/updates/frontend-probes.js';
@@ -92,7 +93,8 @@ export function findFault(plan: ReleasePlan): Fault | undefined {
     if (fault) return fault;
   }
   for (const service of judged.filter(({ Spec }) => !isJob(Spec!.Mode))) {
-    const startFault = () => (isRolling ? (failedStart(plan, service) ?? failedProbe(plan, service)) : undefined);
+    const startFault = () =>
+      isRolling ? (lostJob(plan, service) ?? failedStart(plan, service) ?? failedProbe(plan, service)) : undefined;
     const fault = failedUpdate(plan, service) ?? startFault() ?? crashes(plan, service);
     if (fault) return fault;
   }
@@ -204,6 +206,14 @@ function failedStart(plan: ReleasePlan, service: Service): Fault | undefined {
   const cause = explained(`a task that no node can run: ${unplaced}`, reason('release-unplaced', {}));
   const fault = faultOf(plan, service, cause, { SuspectIDs: [], Message: `No node can run ${name}: ${unplaced}` });
   return { ...fault, stays: stays || fault.stays };
+}
+
+function lostJob(plan: ReleasePlan, service: Service): Fault | undefined {
+  const job = removedJobOf(plan.view, service);
+  if (job === undefined) return undefined;
+  const cause = explained(`the removal of job ${job}`, reason('release-job-failed', { service: job }));
+  const Message = `the job ${job} was removed before it had completed. To run it, deploy the stack again`;
+  return faultOf(plan, service, cause, { Message, SuspectIDs: [] });
 }
 
 /** Adds the jobs that their tasks wait for, also through other jobs. */

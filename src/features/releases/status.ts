@@ -1,7 +1,9 @@
 import { isPaused } from '../../manager/reconcile/policy.js';
 import type { ServiceRules } from '../../manager/services/service-rules.js';
 import { type FeatureStatus, newProblem } from '../../manager/status/judgement.js';
+import { awaitsVerdict } from '../../manager/status/update-report.js';
 import { hasNewTaskSpec, isWatched, releaseDefaultsOf } from '../../model/service/release.js';
+import { isJob } from '../../model/service/service-mode.js';
 
 const progress = {
   comparing: 'Shoal is trying the previous version',
@@ -15,8 +17,10 @@ export const releaseStatus: FeatureStatus = {
       const members = ServiceIDs.flatMap((id) => view.get('Service', id) ?? []).filter(
         (one) => one.OpenRelease?.ID === ID,
       );
-      const isShown = members.length === 0 || members.some(({ UpdateStatus }) => isPaused(UpdateStatus));
-      const state = progress[Phase] ?? (isShown ? '' : Remark);
+      const isShown =
+        members.every(({ Spec }) => Phase === 'failed' && isJob(Spec!.Mode)) ||
+        members.some((one) => isPaused(one.UpdateStatus) && !awaitsVerdict(view, one));
+      const state = isShown ? '' : (progress[Phase] ?? Remark);
       const service = Fault && view.get('Service', Fault.ServiceID);
       if (!state || !service) return [];
       const canAccept = Phase === 'comparing' && Stack !== '';

@@ -4,7 +4,8 @@ import type { Problem, UpdateReport } from '../../model/status/report.js';
 import { hasTaskFailed } from '../../model/status/rollout.js';
 import { asShownInProgress } from '../../model/task/readiness.js';
 import { capital } from '../../model/text.js';
-import type { Task, UpdateStatus } from '../../model/types.js';
+import type { Service, Task, UpdateStatus } from '../../model/types.js';
+import type { View } from '../../store/view.js';
 import { adviceByReason, causeOf, stepWords } from './advice.js';
 import { serviceProblem } from './judgement.js';
 import { isTaskWanted, runsOnLiveNode, type ServiceSlots, stateTimeOf } from './service-slots.js';
@@ -75,9 +76,16 @@ function hasPreviousSpecFailed({ service, tasks }: ServiceSlots): boolean {
   return previous.some(hasTaskFailed) && previous.every((task) => hasTaskFailed(task) || !task.Status?.RunningAt);
 }
 
+/** Whether its update has failed, and its release has yet to decide whether it goes back. */
+export const awaitsVerdict = (view: View, { OpenRelease, UpdateStatus }: Service): boolean =>
+  OpenRelease?.Step !== 'blocked' &&
+  !hasReason(UpdateStatus, 'by-user') &&
+  isOneOf(view.get('Release', OpenRelease?.ID ?? '')?.Phase, ['rolling', 'comparing', 'reverting']);
+
 export function pausedUpdateProblem(slots: ServiceSlots, update: UpdateReport | undefined): Problem | undefined {
   const { service } = slots;
   if (update?.State !== 'paused' && update?.State !== 'rollback_paused') return undefined;
+  if (awaitsVerdict(slots.view, service)) return undefined;
   const name = service.Spec?.Name;
   const isRollback = update.State === 'rollback_paused';
   const canUndo = !isRollback && !hasPreviousSpecFailed(slots);

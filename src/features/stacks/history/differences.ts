@@ -1,8 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { complete } from '../../../model/encoding/codec.js';
+import { hasGoneBack } from '../../../model/service/release.js';
 import { runsCurrentImage } from '../../../model/service/schedule-labels.js';
 import { stackOf } from '../../../model/service/stack-label.js';
-import type { Deployment, PreviewChange, StackContent } from '../../../model/types.js';
+import type { Deployment, PreviewChange, Service, StackContent } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { serviceChanges } from '../deploy/object-changes.js';
 import { contentOf } from './entries.js';
@@ -29,7 +30,11 @@ export function servicesChangedSince(view: View, entry: Deployment): string[] {
     const service = view.byName('Service', name);
     return !service?.FollowedImage?.TakenAt && !runsCurrentImage(service?.Spec?.Labels ?? {});
   };
-  return differingServices(view, [entry.Content!, contentOf(view, stackOf(entry))], isUnrecorded);
+  // Its release may be trying the previous version.
+  const isOnTrial = (service: Service | undefined) =>
+    service !== undefined && hasGoneBack(service) && service.OpenRelease!.ID === entry.ID;
+  const differing = differingServices(view, [entry.Content!, contentOf(view, stackOf(entry))], isUnrecorded);
+  return differing.filter((name) => !isOnTrial(view.byName('Service', name)));
 }
 
 /** One that only ran a job again, or tried a failed update once more, is nothing to go back to. */

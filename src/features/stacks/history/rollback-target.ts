@@ -121,6 +121,11 @@ export function chooseRollbackTarget(
   }
   const skipped = candidates.slice(0, candidates.indexOf(target));
   const warnings = skipped.map((one) => `Skipping deployment ${one.Number}: ${describeOutcome(one)}`);
+  const latest = userDeploymentsOf(view, stack).at(-1);
+  if (skipsFailed && latest?.Outcome?.IsRolledBack)
+    warnings.push(
+      `Deployment ${latest.Number} was already rolled back. To go back further, name a deployment with --to`,
+    );
   if (outcomeStateOf(target) !== 'succeeded')
     warnings.push(`Deployment ${target.Number} is not known to have worked. Its outcome: ${describeOutcome(target)}`);
   return { target, warnings };

@@ -44,7 +44,7 @@ export function awaitedDependency(reconciler: ServiceReconciler): Explanation | 
   const earlier = earlierJobOf(reconciler)?.Spec?.Name;
   if (earlier) {
     plan.awaitServices(service.ID, [earlier]);
-    const text = `waits for the job ${earlier} of an earlier release to end. To interrupt it: shoal service rm ${earlier}`;
+    const text = `waits for the job ${earlier} of an earlier release to end. To interrupt it, run "shoal service rm ${earlier}" and deploy again`;
     return explained(text, reason('earlier-job', { service: earlier }));
   }
   if (dependencies.length === 0) return undefined;
@@ -57,7 +57,7 @@ export function awaitedDependency(reconciler: ServiceReconciler): Explanation | 
   const missing = dependencies.find(({ service: name, condition, restart = false }) => {
     const isSkipped = condition === 'completed' && skipsJobs(service);
     const dependency = view.byName('Service', name);
-    if (dependency === undefined) return !hasRun && !isSkipped;
+    if (dependency === undefined) return !isSkipped && (!hasRun || name === removedJobOf(view, service));
     // A stack starts in order. The replicas that a paused update has left need none of its jobs.
     if (service.Stop && dependency.Stop && (condition === 'completed' || !isReady(view, dependency, condition)))
       return true;
@@ -76,6 +76,15 @@ export function awaitedDependency(reconciler: ServiceReconciler): Explanation | 
     dependencies.map((dependency) => dependency.service),
   );
   return describe(view, missing);
+}
+
+/** A job that the service's new version was to wait for, and that was removed from their release before that version had a task. */
+export function removedJobOf(view: View, { ID, Spec, SpecVersion, OpenRelease }: Service): string | undefined {
+  if (!view.get('Release', OpenRelease?.ID ?? '')?.ServiceIDs.some((id) => !view.get('Service', id))) return undefined;
+  const hasBegun = (task: Task) => task.SpecVersion === SpecVersion && task.NodeID !== '';
+  if ([...view.tasksOfService(ID)].some(hasBegun)) return undefined;
+  const jobs = dependenciesOf(Spec!.Labels).filter(({ condition }) => condition === 'completed');
+  return jobs.find(({ service }) => !view.byName('Service', service))?.service;
 }
 
 /** A job of the stack that an earlier release has begun, while the service's release has yet to start a task. */

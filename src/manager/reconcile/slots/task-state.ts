@@ -31,6 +31,6 @@ export function isOlder(a: Task, b: Task): boolean {
   return b.ReplacesTaskID === a.ID || a.ID < b.ID;
 }
 
-/** A job's task that runs. It may be a migration, so nothing interrupts it. */
+/** A job's task that runs, or that its node may start before the leader knows. It may be a migration, so nothing interrupts it. */
 export const isUnfinishedRun = (nodes: { isReachable(id: string): boolean }, task: Task): boolean =>
-  hasContainerStarted(task) && nodes.isReachable(task.NodeID) && task.DesiredState === 'complete';
+  !isTaskEnded(task) && nodes.isReachable(task.NodeID) && task.DesiredState === 'complete';

@@ -209,7 +209,7 @@ describe('what is up, and what needs attention', () => {
     world.pass(100_000);
     assert.deepEqual([await hint(), tasks()], [undefined, before]);
     const [service] = world.store.list('Service');
-    assert.deepEqual([service!.Release?.State, service!.UpdateStatus?.State], ['open', 'updating']);
+    assert.deepEqual([service!.OpenRelease?.Step, service!.UpdateStatus?.State], ['applied', 'updating']);
   });
 
   it('is printed once by a deployment, however often the tasks fail', async () => {

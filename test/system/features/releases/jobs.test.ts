@@ -310,6 +310,33 @@ describe('the migration job of a release', () => {
     assert.deepEqual([serving(), runsOf('job2')], ['1', 2]);
   });
 
+  it('that hangs is ended as the next release advises, and no version starts without its migration', async () => {
+    await release('1');
+    cluster.keepsRunning = true;
+    for (const tag of ['2', '3']) await release(tag);
+    const advice = /run "shoal (.*?)" and deploy again/.exec(
+      (await cluster.shoal('stack ps --no-trunc shop')).out,
+    )![1]!;
+    await cluster.change(advice);
+    assert.equal(serving(), '1');
+    assert.match((await cluster.history('{{.Outcome}}')).at(-1)!, /^failed .*shop_migrate was removed/);
+    cluster.keepsRunning = false;
+    await release('3');
+    assert.deepEqual([serving(), hasMigrated('job3')], ['3', true]);
+  });
+
+  it('leaves no warning about a service with data that the owner has rolled back', async () => {
+    const withData = `${afterJob}, volumes: ["/srv/data:/data"]`;
+    await cluster.change(`${file('job1', '1', '', withData)} -d`, 15);
+    await cluster.change(`${file('job2', '2', '', withData)} -d`, 0);
+    while (serving() !== '2') cluster.pass(0.1);
+    cluster.report({ State: 'failed', IsDataUnchanged: false }, 'shop_web');
+    cluster.pass(10);
+    assert.match((await cluster.shoal('status')).out, /may have migrated the data/);
+    await cluster.change('service rollback -d shop_web');
+    assert.doesNotMatch((await cluster.shoal('status')).out, /warning|error/);
+  });
+
   it('that has failed holds up no rollback of a service or of the stack', async () => {
     await release('1');
     await release('2');

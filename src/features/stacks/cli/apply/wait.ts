@@ -112,8 +112,9 @@ class StackWatcher {
       if (!release?.Phase) this.#checkNoneRemoved(services);
       const verdicts = services.map((service) => [service.Name, this.#follow(service, now)] as const);
       // The command's error has the cause.
+      const failure = (text: string) => (text.startsWith('rolled back') ? 'has the previous version' : 'failed');
       for (const [name, { state, text }] of verdicts)
-        lines.show({ id: name, text: state === 'failed' ? text.replace(/: .*/s, '') : text });
+        lines.show({ id: name, text: state === 'failed' ? failure(text) : text });
       for (const service of services) {
         const isBystander = options.unchanged?.has(service.ID) || service.Release?.IsAtFault === false;
         problems.record(isBystander ? withoutRollbackProblem(service) : service, lines);
