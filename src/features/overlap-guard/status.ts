@@ -50,8 +50,8 @@ export const overlapStatus: FeatureStatus = {
   },
 
   /** A Docker Swarm may be about to stop its task, as after `docker stack rm`. Nothing stops a container of Compose. */
-  rollout(found) {
-    const problem = found.Problems?.find(({ Code, Facts }) => Code === 'predecessor-running' && Facts.project);
+  rollout(found, _, { problems }) {
+    const problem = problems.find(({ Code, Facts }) => Code === 'predecessor-running' && Facts.project);
     return problem
       ? { ...found, FinalFailure: { Message: `it cannot start while ${problem.Facts.container} runs` } }
       : found;

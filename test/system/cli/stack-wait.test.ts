@@ -13,7 +13,7 @@ interface FakeTask {
   Slot?: number;
 }
 
-/** The daemon is one of 0.2.0. What only a present one can tell is in test/system/api/system/status.test.ts. */
+/** Without a release. What one adds is in test/system/api/system/status.test.ts. */
 describe('stack deploy waits', () => {
   let daemon: FakeDaemon;
   /** The tasks of the service by the number of earlier looks at them. */
@@ -82,7 +82,7 @@ describe('stack deploy waits', () => {
     const { code, out, err } = await deploy();
     assert.equal(code, 1);
     assert.match(err, /Last lines of s_web\.1:\n {2}no database\n\ns_web: 0 out of 1 tasks: exit 4\n/);
-    assert.equal(out.match(/exit/g)?.length, 2, 'an error that differs in numbers only is shown once, and in the end');
+    assert.equal(out.match(/exit/g)?.length, 1, 'an error that differs in numbers only is shown once');
   });
 
   it('no longer once a service was removed', async () => {
@@ -99,14 +99,14 @@ describe('stack deploy waits', () => {
     update = { State: 'rollback_completed', Message: 'rollback completed' };
     const { code, err } = await deploy();
     assert.equal(code, 1);
-    assert.match(err, /^s_web: rollback completed: rollback completed\n/);
+    assert.match(err, /^s_web: rolled back: rollback completed\n/);
   });
 
-  it('for nodes only a while, and leaves the tasks waiting', async () => {
+  it('for nodes only a while', async () => {
     tasksAt = () => [{ ID: 't', State: 'pending', Err: 'no suitable node' }];
     const { code, err, waited_ms } = await deploy();
-    assert.equal(code, 0);
-    assert.match(err, /^No node can run s_web now\. The deployment continues in the background\./);
+    assert.equal(code, 1);
+    assert.match(err, /^No node can run s_web now\.\ns_web: .*no suitable node/);
     assert.ok(waited_ms >= 30_000);
   });
 
@@ -114,9 +114,8 @@ describe('stack deploy waits', () => {
     spec = { Mode: { GlobalJob: {} } };
     tasksAt = () => [{ ID: 't', State: 'shutdown', DesiredState: 'shutdown' }];
     const { code, out, err } = await deploy();
-    assert.equal(code, 0);
+    assert.deepEqual([code, err], [0, '']);
     assert.match(out, /waits for node node, which is down or not accepting tasks/);
-    assert.match(err, /^No node can run s_web now\./);
   });
 
   it('at most for the given time', async () => {
@@ -132,11 +131,11 @@ describe('stack deploy waits', () => {
     spec = { Mode: { Replicated: { Replicas: 3 } } };
     const startEach = (looks: number) => (look: number) =>
       [1, 2, 3].map((Slot) => ({ ID: `t${Slot}`, Slot, State: look > Slot * looks ? 'running' : 'starting' }));
-    tasksAt = startEach(150);
+    tasksAt = startEach(220);
     const { code, waited_ms } = await deploy();
     assert.deepEqual([code, waited_ms > 600_000], [0, true]);
     const first = daemon.requests.filter(({ path }) => path === '/shoal/rollouts').length;
-    tasksAt = (look) => startEach(150)(look - first);
+    tasksAt = (look) => startEach(220)(look - first);
     assert.match((await deploy('--wait-timeout', '10m')).err, /^not running after 60\d seconds/);
   });
 

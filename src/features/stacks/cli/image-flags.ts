@@ -7,7 +7,7 @@ const resolveModes = ['always', 'changed', 'never'];
 export const resolveImageFlag = textFlag(
   'resolve-image',
   'Query the registry to resolve image digest and supported platforms ("always", "changed", "never")',
-  { defaultText: '"always", except that unchanged services with data keep their image', values: resolveModes },
+  { defaultText: '"always"', values: resolveModes },
 );
 export const stackAuthFlag = booleanFlag('with-registry-auth', 'Send registry authentication details to Swarm agents');
 

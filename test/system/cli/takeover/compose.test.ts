@@ -168,7 +168,13 @@ describe('shoal stack deploy --takeover', () => {
   it('is suggested for a task that its node holds back, and replaces that task', async () => {
     await deploy('--detach');
     holdDatabase();
-    const { code, err } = await follow((await deploy('')).err);
+    // Its node reports nothing else meanwhile.
+    const { backend } = cluster.api;
+    const { commit } = backend;
+    backend.commit = (sent) => commit.call(backend, sent.Origin === 'dispatcher' ? { ...sent, Operations: [] } : sent);
+    const refusal = await deploy('');
+    backend.commit = commit;
+    const { code, err } = await follow(refusal.err);
     assert.deepEqual([code, calls, dataOfDatabase()], [0, stops, ['third', 'old_data', anonymous]], err);
   });
 

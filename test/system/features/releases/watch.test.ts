@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { isUpToDate } from '../../../../src/model/service/background-writes.js';
+import { cli } from '../../../helpers/cli.js';
 import { type Program, routed, VisitedCluster } from '../../../helpers/deployments/visited-cluster.js';
 import { itInFull } from '../../../helpers/seeds.js';
+import { tokenClient } from '../../../helpers/token-client.js';
 
 const failsHalf = { errors: () => 0.5 };
 const crashes = { exitsAfter_s: 40 };
@@ -192,6 +195,38 @@ describe('the watch of a release', () => {
     cluster.report({ State: 'failed', IsDataUnchanged: true }, 'shop_web');
     cluster.pass(40);
     assert.equal(cluster.state, '3 failed');
+  });
+
+  it('is accepted only with a token that may deploy the stack', async () => {
+    await release({});
+    cluster.visit(10);
+    for (const [Role, Stack, expected] of [
+      ['operate', 'other', '2 watching'],
+      ['view', 'shop', '2 watching'],
+      ['operate', 'shop', '2 succeeded'],
+    ]) {
+      const { body } = await cluster.api.call('POST', '/shoal/tokens/create', {
+        Name: `${Role}-${Stack}`,
+        Role,
+        Stack,
+      });
+      const client = await tokenClient(cluster.api, body.Token);
+      const { code } = await cli(client, ['stack', 'accept', 'shop'], client);
+      cluster.visit(2);
+      assert.deepEqual([cluster.state, code], [expected, Number(expected === '2 watching')]);
+    }
+  });
+
+  it('begins anew, without a way back, when its stack comes back from the trash', async () => {
+    await release({});
+    cluster.visit(10);
+    const removal = cluster.change('stack rm shop', 3);
+    while (await Promise.race([removal.then(() => false), sleep(20, true)])) cluster.pass(1);
+    await cluster.change('trash restore shop');
+    assert.deepEqual(
+      [cluster.builds(), cluster.stored().OpenRelease?.OtherSpec, outcome()],
+      [['2'], undefined, '2 succeeded'],
+    );
   });
 
   it('is awaited with --wait-watch', async () => {

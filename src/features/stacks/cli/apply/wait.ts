@@ -219,6 +219,8 @@ class StackWatcher {
     }
     watched.unplacedSince = Waiting.For === 'other' ? undefined : (watched.unplacedSince ?? now);
     const isUnplaced = now - (watched.unplacedSince ?? now) >= nodeWait_ms;
+    // A node that is away runs its part of a global job later.
+    if (isUnplaced && Waiting.For === 'own-node') return { state: 'done', text: `${text}: ${Waiting.Message}` };
     const waiting = Waiting.For === 'other' ? 'dependent' : 'progressing';
     return { state: isUnplaced ? 'unplaced' : waiting, text: `${text}: ${Waiting.Message}` };
   }
