@@ -85,8 +85,13 @@ function runs(plan: ReleasePlan, service: Service): boolean {
 /** With the tasks of the release that still serve, or else with the requests that it has failed. */
 function compareRequests(plan: ReleasePlan, routed: Service, fault: ReleaseFault): Verdict | undefined {
   const slots = plan.slotsOf(routed);
-  const beside = slots.tasks.filter((task) => isTaskWanted(task) && isTaskReady(task) && !slots.hasPresentSpec(task));
-  const counts = plan.seen.countSideBySide(routed, beside);
+  const ready = slots.tasks.filter((task) => isTaskWanted(task) && isTaskReady(task));
+  const beside = ready.filter((task) => !slots.hasPresentSpec(task));
+  const counts = plan.seen.countSideBySide(
+    routed,
+    beside,
+    ready.filter((task) => slots.hasPresentSpec(task)),
+  );
   const previous = { Requests: counts.OtherRequests, FailedRequests: counts.OtherFailedRequests };
   if (plan.seen.requestsOf(plan, routed).exceedsBaseline(previous, 'early')) return 'no better';
   const { Requests, FailedRequests } = beside.length > 0 ? counts : fault;

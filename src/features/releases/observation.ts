@@ -93,12 +93,14 @@ export class Observation {
     return baseline;
   }
 
-  /** Since the first call: the requests to these tasks, and to the service's others. */
-  countSideBySide({ ID }: Service, tasks: readonly Task[]): CanaryCounts {
-    this.#tally.add(
-      this.load?.of(ID, ['traffic']).tasks ?? new Map(),
-      tasks.map((task) => task.ID),
-    );
+  /**
+   * The requests to the tasks of the release, and to the service's others. Figures lag, so they count only from those that have a request to the
+   * previous version: earlier failures may be of an outage that it has not met.
+   */
+  countSideBySide({ ID }: Service, ofRelease: readonly Task[], previous: readonly Task[]): CanaryCounts {
+    const totals = this.load?.of(ID, ['traffic']).tasks;
+    const releaseIDs = ofRelease.map((task) => task.ID);
+    if (totals && previous.some((task) => totals.get(task.ID)?.requests)) this.#tally.add(totals, releaseIDs);
     return this.#tally.counts;
   }
 }

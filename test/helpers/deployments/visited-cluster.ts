@@ -13,6 +13,8 @@ export interface Program {
   exitsAfter_s?: number;
   /** Whether its tasks exit now. */
   exits?: () => boolean;
+  /** Whether its tasks are out of rotation now. */
+  isSpared?: () => boolean;
   exitState?: 'complete' | 'failed';
 }
 
@@ -101,7 +103,9 @@ export class VisitedCluster extends ReleasingCluster {
       const age_s = (this.clock.now() - Date.parse(task.Status!.RunningAt)) / 1000;
       const isCutOff = this.isDatabaseDown || this.silentNodes.includes(task.NodeID);
       const errors = isCutOff ? 1 : (program.errors?.(age_s) ?? 0);
-      const Requests = Math.floor((this.requestsPerSecond * elapsed_s) / tasks.length + chance());
+      const Requests = program.isSpared?.()
+        ? 0
+        : Math.floor((this.requestsPerSecond * elapsed_s) / tasks.length + chance());
       const Failed = Array.from({ length: Requests }).filter(() => chance() < errors).length;
       const { requests = 0, failed = 0 } = this.#totals.get(task.ID) ?? {};
       this.#totals.set(task.ID, { requests: requests + Requests, failed: failed + Failed });

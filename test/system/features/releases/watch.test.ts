@@ -100,6 +100,13 @@ describe('the watch of a release', () => {
       assert.equal(outcome(), '1 rolled-back');
     });
 
+  it('keeps a release whose previous version gets its first requests after the outage', async () => {
+    await release({}, routed(), { isSpared: () => cluster.isDatabaseDown });
+    cluster.visit(20);
+    cluster.visitWithoutDatabase(35);
+    assert.deepEqual([cluster.state, outcome()], ['1 comparing', '2 succeeded']);
+  });
+
   it('gives no task up for a previous version that refuses the migrated schema', async () => {
     let isMigrated = false;
     await release({ errors: (age_s) => Number(age_s > 20 && age_s < 45) }, routed(), { exits: () => isMigrated });
