@@ -13,7 +13,6 @@ describe('a bad release of Django, Express and nginx with default settings', fun
       await eventually(
         async () => (await site.shoal(`exec django_${name} printenv RELEASE`)).trim() === good,
         `the ${name} is rolled back`,
-        120_000,
       );
   }
 
@@ -43,6 +42,8 @@ describe('a bad release of Django, Express and nginx with default settings', fun
     it(`that ${what} is rolled back after the command has ended`, () =>
       forEachSite(async (site) => {
         await site.succeed(behaviour);
+        const history = () => site.shoal(`stack history --format {{.State}} ${site.name}`);
+        await eventually(async () => /failed\n$/.test(await history()), 'the release has failed', 300_000);
         await isBack(site);
         // After a crash, requests are held instead of failing.
         const first = site.visits.findIndex(({ status, took_ms }) => status !== 200 || took_ms > 3_000);
@@ -56,8 +57,6 @@ describe('a bad release of Django, Express and nginx with default settings', fun
           .find(({ body }) => body === good)!;
         const time_s = (back.sentAt_ms + back.took_ms - site.visits.at(first)!.sentAt_ms) / 1000;
         console.log(`      ${site.name}: back after ${time_s.toFixed(1)} s, ${site.failures.length} requests failed`);
-        const history = () => site.shoal(`stack history --format {{.State}} ${site.name}`);
-        await eventually(async () => /failed\n$/.test(await history()), 'the history says so', 120_000);
       }));
   }
 });

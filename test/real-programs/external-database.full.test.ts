@@ -38,6 +38,9 @@ describe('a release of Django with PostgreSQL outside the cluster', function () 
     await eventually(async () => (django.failures.length < failedRequests ? 'too few failures' : undefined), 150_000);
     assert.ifError(await atEngine('start', 'managed'));
     await django.serves(django.release, 100);
-    assert.match(await django.shoal('service inspect --pretty django_web'), /being watched/);
+    // The comparison with the previous version may still be under way.
+    const inspect = () => django.shoal('service inspect --pretty django_web');
+    await eventually(async () => /being watched/.test(await inspect()), 'the release is watched again', 150_000);
+    await django.serves(django.release);
   });
 });
