@@ -15,7 +15,7 @@ import type { StagedChanges } from './staged-changes.js';
 import type { View } from './view.js';
 
 /** In the order of a restore. */
-export const trashedKinds = ['Secret', 'Config', 'Deployment', 'Network', 'Service', 'GitSource'] as const;
+export const trashedKinds = ['Secret', 'Config', 'Deployment', 'Network', 'Service', 'GitSource', 'Receiver'] as const;
 export type TrashedKind = (typeof trashedKinds)[number];
 
 /**
@@ -31,7 +31,7 @@ export function trashedObjectOf(
   const object = kind && staged.get(kind, ID);
   if (Action !== 'remove' || !kind || !object) return undefined;
   const source = kind === 'GitSource' ? (object as GitSource) : undefined;
-  const Stack = source?.ID ?? stackOf(object as Service);
+  const Stack = source?.ID ?? (kind === 'Receiver' ? '' : stackOf(object as Service));
   // The leader removes a stack's history.
   const author = kind === 'Deployment' ? (object as Deployment).Author : Actor;
   const IsPruned = Operations.some(({ Deployment }) => Deployment);

@@ -2,7 +2,7 @@ import { matchesStack } from '../../model/access/roles.js';
 import { ShoalError } from '../../model/errors.js';
 import type { ClusterEvent } from '../../model/events/cluster-event.js';
 import { withoutPreemptor } from '../../model/task/preemption.js';
-import type { Task, Volume } from '../../model/types.js';
+import type { Task, TrashedObject, Volume } from '../../model/types.js';
 import { kinds, type NamedKind, type ObjectKind, type ObjectTypes } from '../../store/kinds.js';
 import { type NodeAllocation, NodeTasks } from '../../store/node-tasks.js';
 import { RejectionError } from '../../store/rejection.js';
@@ -115,7 +115,8 @@ export class VisibleView implements View {
   }
 
   private isVisible<K extends ObjectKind>(kind: K, object: ObjectTypes[K]): boolean {
-    if (kinds[kind].onlyByAdmins === 'seen') return false;
+    if (kinds[kind].onlyByAdmins === 'seen' || (kind === 'TrashedObject' && (object as TrashedObject).Receiver))
+      return false;
     if (this.caller.stack === '' || (kind === 'Volume' && this.showsAllVolumes)) return true;
     const owner = kinds[kind].stackOf?.(object, (id) => this.all.get('Service', id));
     return owner === undefined || matchesStack(this.caller.stack, owner) || this.#isGiven(kind, object.ID);

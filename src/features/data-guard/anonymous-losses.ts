@@ -11,8 +11,9 @@ import { quoteShellWord } from '../../model/shell-words.js';
 import { isDesiredUp } from '../../model/task/task-states.js';
 import { joinedNames } from '../../model/text.js';
 import { trash_days } from '../../model/trash.js';
-import type { Service, Task, VolumeContents, VolumeLocation } from '../../model/types.js';
+import type { Service, ServiceSpec, Task, VolumeContents, VolumeLocation } from '../../model/types.js';
 import { anonymousVolumeName, parseAnonymousName, slotTemplate } from '../../model/volume/aliases.js';
+import { cleanPath } from '../../model/volume/directories.js';
 import { unpinnedLabel } from '../../model/volume/host-mounts.js';
 import {
   imageIdentitiesOf,
@@ -21,7 +22,8 @@ import {
   namedMountAt,
   suitsImage,
 } from '../../model/volume/kept-volumes.js';
-import { nameOfVolume } from '../../model/volume/storage.js';
+import { mountsIn } from '../../model/volume/spec-mounts.js';
+import { nameOfVolume, requestedDriverOf } from '../../model/volume/storage.js';
 import type { View } from '../../store/view.js';
 import { backupLabels, optedOut } from '../volume-data/backups/labels.js';
 import { isDeletedWithService } from '../volume-data/mounts/retire-volumes.js';
@@ -85,6 +87,25 @@ export function anonymousOfUpdate({ before, after }: DataChange, old: Service, n
   const ofTasks = tasks.flatMap((task) => lostAnonymousVolumes(after, next, task));
   const endsTasks = ofTasks.length > 0 && (isStopped(next) || replacesTasks(old, next.Spec!));
   return describeLost(next, [...(endsTasks ? ofTasks : []), ...ofStopped.filter(mayHaveData)]);
+}
+
+/** The engine deletes a plugin's anonymous volume with its container, and neither the next task nor the trash can take it. */
+export function anonymousOfPlugins({ before }: DataChange, { Spec }: Service): DataLoss[] {
+  const { Name, Labels } = Spec!;
+  const targetsIn = (spec: ServiceSpec | null | undefined) =>
+    mountsIn(spec ?? null)
+      .filter((mount) => mount.Type === 'volume' && !mount.Source && requestedDriverOf(mount).Driver !== 'local')
+      .map(({ Target }) => cleanPath(Target));
+  const former = targetsIn(before.byName('Service', Name)?.Spec);
+  return targetsIn(Spec)
+    .filter(
+      (target) => !former.includes(target) && !isUnpinnedTarget(Spec, target) && volumePlacementOf(Labels) !== 'ignore',
+    )
+    .map((target) => ({
+      services: [Name],
+      message: `${Name} gets a plugin's volume without a name at ${target}, which is deleted with each task. If its data never matters, set the label ${unpinnedLabel}=${target}`,
+      remedy: 'give the mount a source',
+    }));
 }
 
 /** `moving`: the volumes that go along. */

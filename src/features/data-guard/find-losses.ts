@@ -1,7 +1,7 @@
 import type { OperationInit, Service } from '../../model/types.js';
 import { removedNamesakeOf } from '../../store/trashed-objects.js';
 import { type View, wholeView } from '../../store/view.js';
-import { anonymousOfRemoved, anonymousOfUpdate } from './anonymous-losses.js';
+import { anonymousOfPlugins, anonymousOfRemoved, anonymousOfUpdate } from './anonymous-losses.js';
 import { type DataChange, type DataLoss, viewAfter } from './data-change.js';
 import { mistakenPaths } from './mistaken-paths.js';
 import { lossesOfCreated, mountLosses } from './mount-losses.js';
@@ -39,7 +39,7 @@ export function findDataLosses(
     ]),
     ...created.flatMap((service) => reopenedRoutes(change, service)),
     ...(isFromDocker ? created : []).flatMap((service) => anonymousOfRenamed(change, service)),
-    ...written.flatMap((service) => writersOfOtherStacks(change, service)),
+    ...written.flatMap((service) => [...writersOfOtherStacks(change, service), ...anonymousOfPlugins(change, service)]),
     ...(isFromDocker ? written : []).flatMap((service) => mistakenPaths(change, service)),
     ...services.flatMap((service) => lossesOfService(change, service, isFromDocker)),
     ...openedRoutes(change, services),

@@ -63,7 +63,7 @@ export async function removeReceiver(api: Api, context: RequestContext): Promise
   const view = await manager.read();
   const receiver = resolveReference(view, 'Receiver', context.params.id!);
   if (isDryRun(context)) return sendJSON(context, 200, { Receiver: receiverInfo(view, receiver) });
-  await propose(api, manager, [{ Action: 'remove', Kind: 'Receiver', ID: receiver.ID }]);
+  await propose(api, manager, [{ Action: 'remove', Kind: 'Receiver', ID: receiver.ID, ToTrash: true }]);
   sendEmpty(context, 204);
 }
 

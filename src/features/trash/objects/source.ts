@@ -4,7 +4,7 @@ import type { View } from '../../../store/view.js';
 import { removeTrashed, trashGroupsOf } from './groups.js';
 import { planObjectRestore } from './restore.js';
 
-/** Removed stacks, services, secrets, configs, networks and git sources. */
+/** Removed stacks, services, secrets, configs, networks, git sources and receivers. */
 export const objectTrash: TrashSource = {
   list: (view) => trashGroupsOf(view).map(({ entry }) => entry),
   planRestore: (api, context, view, [entry]) =>

@@ -20,10 +20,9 @@ export function requireFreeNames(view: View, entry: TrashEntry, objects: readonl
   if ([...view.list('Service')].some(isOfStack)) refuseStack();
   for (const trashed of objects) {
     const [kind, name] = [trashedKindOf(trashed), trashedNameOf(trashed)];
-    if (kind === 'GitSource') {
-      if (view.get(kind, name)) refuse(`git source of ${name}`, [`shoal git rm ${name}`]);
-      continue;
-    }
+    if (kind === 'GitSource' && view.get(kind, name)) refuse(`git source of ${name}`, [`shoal git rm ${name}`]);
+    if (kind === 'Receiver' && view.byName(kind, name)) refuse(`receiver ${name}`, [`shoal notify rm ${name}`]);
+    if (kind === 'GitSource' || kind === 'Receiver') continue;
     // A stack can use the network that has the name now: networks hold no data.
     if (kind === 'Network' && entry.Kind === 'stack') continue;
     const [word, present] = [kind.toLowerCase(), wholeView(view).byName(kind, name)];

@@ -186,6 +186,29 @@ describe('the trash', () => {
     assert.deepEqual(await entries(), ['secret:key']);
   });
 
+  it('has a removed receiver with its signing key, which only admins see', async () => {
+    writeFileSync(join(cluster.api.folder, 'url'), 'https://hooks.test/ops');
+    const add = () => run(`notify add --format webhook --url-file ${cluster.api.folder}/url ops`);
+    const key = () => cluster.store.byName('Receiver', 'ops')?.Spec?.SigningKey;
+    await add();
+    const first = key();
+    await run('notify rm ops');
+    const operator = await asToken('operate', '');
+    for (const method of ['GET', 'DELETE']) assert.deepEqual((await operator(method)).body, { Entries: [] });
+    assert.deepEqual(await entries(), ['receiver:ops']);
+    await add();
+    assert.notEqual(key(), first);
+    await followAdvice(await refusalOf('trash restore ops'));
+    assert.equal(key(), first);
+  });
+
+  it("refuses a plugin's volume without a name, which it could not take", async () => {
+    const create = 'service create -d --name db --mount target=/data,volume-driver=rexray';
+    assert.match(await refusalOf(`${create} db`), /deleted with each task.*unpinned=\/data.*give the mount a source/s);
+    await run(`${create} --label shoal.volume.unpinned=/data db`);
+    await run(`${create.replace('db', 'named')},source=data db`);
+  });
+
   it('does not give a token what only an admin may give a service', async () => {
     await run(
       'service create -d --name shop_web -l com.docker.stack.namespace=shop --mount type=bind,src=/,dst=/host web',
