@@ -64,10 +64,14 @@ function roll(plan: ReleasePlan): void {
   for (const service of plan.members) if (wasDisturbed(plan, service)) resumeMember(plan, service);
   const fault = findFault(plan);
   if (fault) doubt(plan, fault);
-  else if (!plan.members.every((service) => works(plan, service))) return;
+  else if (!plan.members.every((service) => works(plan, service)) || !hasSwitchedRoutes(plan)) return;
   else if (!plan.members.some(isWatched)) end(plan, 'succeeded');
   else plan.enter('watching', { WatchedUntil: new Date(plan.now + watch_ms).toISOString() });
 }
+
+/** Whoever learns the outcome and visits the site must get the version that the outcome names. */
+const hasSwitchedRoutes = (plan: ReleasePlan): boolean =>
+  !plan.members.some((service) => plan.seen.reachesReplacedTask(plan.slotsOf(service)));
 
 /** A failure that both versions have is tried once. The next one counts when that one is over. */
 function watch(plan: ReleasePlan): void {
@@ -128,8 +132,8 @@ function revert(plan: ReleasePlan): void {
   const undone = plan.members.filter((service) => hasGoneBack(service) && !isJob(service.Spec!.Mode));
   for (const service of undone)
     if (hasFailedToGoBack(plan, service) || failsAfterGoingBack(plan, service)) goForward(plan, service);
-  if (plan.hasChanges || !undone.every((service) => hasGoneBackFully(plan, service)) || !haveLasted(plan, undone))
-    return;
+  if (plan.hasChanges || !undone.every((service) => hasGoneBackFully(plan, service))) return;
+  if (!haveLasted(plan, undone) || !hasSwitchedRoutes(plan)) return;
   const staying = plan.members.filter((service) => !hasGoneBack(service));
   if (staying.length === 0) end(plan, 'rolled-back');
   else {

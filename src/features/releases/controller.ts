@@ -1,5 +1,6 @@
 import {
   type Controller,
+  type ControllerInputs,
   type ControllerPlan,
   type FeatureController,
   transactionsOf,
@@ -8,7 +9,6 @@ import { earliestOf } from '../../manager/reconcile/plan/plan.js';
 import { isRouted } from '../../manager/reconcile/routed-ports.js';
 import { stackServicesOf } from '../../manager/reconcile/updates/stack-services.js';
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
-import type { LoadSource } from '../../manager/usage/service-load.js';
 import { isOneOf } from '../../model/collections.js';
 import { featureLevelOf, newestLevel } from '../../model/feature-level.js';
 import { asBackgroundWrite } from '../../model/service/background-writes.js';
@@ -35,8 +35,8 @@ const interval_ms: Record<ReleasePhase, number> = {
 const rest_ms = 50;
 
 /** None in a dry run, where every task starts. */
-export const createReleaseController: FeatureController = ({ upToDate, load }) =>
-  upToDate ? undefined : new ReleaseController(load);
+export const createReleaseController: FeatureController = (inputs) =>
+  inputs.upToDate ? undefined : new ReleaseController(inputs);
 
 /** Stores the releases that services and deployments name, and has each take its steps. */
 class ReleaseController implements Controller {
@@ -45,7 +45,7 @@ class ReleaseController implements Controller {
   /** By release. */
   readonly #followed = new Map<string, { phase: ReleasePhase; seen: Observation; steppedAt: number; dueAt: number }>();
 
-  constructor(private readonly load: LoadSource | undefined) {}
+  constructor(private readonly inputs: ControllerInputs) {}
 
   concerns({ kind, before, after }: Change, view: View): boolean {
     if (kind === 'Deployment' || kind === 'Cluster') return true;
@@ -85,12 +85,13 @@ class ReleaseController implements Controller {
     const { ID, Phase, PhaseAt, Version } = stored;
     const known = this.#followed.get(ID);
     if (known && now < known.dueAt && now >= known.steppedAt) return [];
-    const seen = known?.seen.phaseAt === PhaseAt ? known.seen : new Observation(PhaseAt, this.load);
+    const seen = known?.seen.phaseAt === PhaseAt ? known.seen : new Observation(PhaseAt, this.inputs);
     if (known?.phase === 'rolling' && Phase === 'watching') seen.continueFrom(known.seen);
     const isOver =
       isOneOf(Phase, ['succeeded', 'rolled-back', 'superseded']) || (Phase === 'failed' && members.length === 0);
     const wait_ms = isOver ? interval_ms.succeeded : interval_ms[Phase];
-    this.#followed.set(ID, { phase: Phase, seen, steppedAt: now, dueAt: now + wait_ms });
+    const followed = { phase: Phase, seen, steppedAt: now, dueAt: now + wait_ms };
+    this.#followed.set(ID, followed);
     if (isOver && members.length === 0)
       return now - Date.parse(PhaseAt) < wait_ms
         ? []
@@ -105,6 +106,7 @@ class ReleaseController implements Controller {
       const sites = members[0] && stored.Stack ? stackServicesOf(view, members[0]) : members;
       for (const site of sites) if (isRouted(view, site)) seen.baselineOf(plan, site);
       advanceRelease(plan);
+      if (seen.awaitsRoutes) followed.dueAt = now + rest_ms;
     }
     return plan.operations();
   }

@@ -1,7 +1,8 @@
-import { isNodeUp, type ServiceSlots } from '../../manager/status/service-slots.js';
-import type { LoadSource } from '../../manager/usage/service-load.js';
+import type { ControllerInputs } from '../../manager/controllers/controller.js';
+import { isNodeUp, runsOnLiveNode, type ServiceSlots } from '../../manager/status/service-slots.js';
 import { canaryPolicyOf } from '../../model/service/canary-policy.js';
 import { isReleaseTask } from '../../model/service/release.js';
+import { mustDrain } from '../../model/task/draining.js';
 import { slotKey } from '../../model/task/task-names.js';
 import type { Release, RequestBaseline, Service, Task } from '../../model/types.js';
 import type { View } from '../../store/view.js';
@@ -25,6 +26,8 @@ interface ObservedPlan {
 
 /** What this leader has seen of one phase of a release. The next leader has the stored baselines, and collects its own evidence. */
 export class Observation {
+  /** Whether this step waits for nodes to apply routes, which no change of the store announces. */
+  awaitsRoutes = false;
   #now_ms = 0;
   /** By condition: since when it has held at every step, and at this one so far. */
   #held = new Map<string, number>();
@@ -34,7 +37,7 @@ export class Observation {
 
   constructor(
     readonly phaseAt: string,
-    private readonly load: LoadSource | undefined,
+    private readonly inputs: ControllerInputs,
   ) {}
 
   /** The requests that a release has failed while it rolled still count in its watch. */
@@ -44,6 +47,17 @@ export class Observation {
 
   beginStep(now_ms: number): void {
     [this.#now_ms, this.#held, this.#holding] = [now_ms, this.#holding, new Map()];
+    this.awaitsRoutes = false;
+  }
+
+  /** Whether a node may still send new requests to a task of the service that has been replaced. */
+  reachesReplacedTask({ view, tasks }: ServiceSlots): boolean {
+    const applied = this.inputs.appliedRoutesIndex?.() ?? Number.POSITIVE_INFINITY;
+    const isReached = tasks.some(
+      (task) => mustDrain(task) && runsOnLiveNode(view, task) && task.Version!.Index > applied,
+    );
+    this.awaitsRoutes ||= isReached;
+    return isReached;
   }
 
   /** Call it at every step at which the condition holds. Returns whether it has for that long. */
@@ -56,7 +70,7 @@ export class Observation {
   /** The requests to the routed service's present tasks, sampled anew if that is due. */
   requestsOf(plan: ObservedPlan, routed: Service): RequestSamples {
     const known = this.#samples.getOrInsertComputed(routed.ID, () => ({ samples: new RequestSamples(), at_ms: 0 }));
-    const load = this.load?.of(routed.ID, ['traffic']);
+    const load = this.inputs.load?.of(routed.ID, ['traffic']);
     if (load === undefined || Math.abs(plan.now - known.at_ms) < sample_ms) return known.samples;
     const slots = plan.slotsOf(routed);
     const isReachable = ({ NodeID }: Task) => isNodeUp(plan.view, NodeID) && !load.silentNodes.includes(NodeID);
@@ -85,7 +99,7 @@ export class Observation {
       served.sort((a, b) => a.CreatedIndex - b.CreatedIndex).map((task) => [slotKey(task), task.ID]),
     );
     const ids = new Set(newest.values());
-    const traffic = this.load?.of(ServiceID, ['traffic']).latest.filter(({ TaskID }) => ids.has(TaskID)) ?? [];
+    const traffic = this.inputs.load?.of(ServiceID, ['traffic']).latest.filter(({ TaskID }) => ids.has(TaskID)) ?? [];
     if (traffic.length === 0) return undefined;
     const Requests = traffic.reduce((sum, one) => sum + one.Requests, 0);
     const baseline = { ServiceID, Requests, FailedRequests: traffic.reduce((sum, one) => sum + one.Failed, 0) };
@@ -98,7 +112,7 @@ export class Observation {
    * previous version: earlier failures may be of an outage that it has not met.
    */
   countSideBySide({ ID }: Service, ofRelease: readonly Task[], previous: readonly Task[]): CanaryCounts {
-    const totals = this.load?.of(ID, ['traffic']).tasks;
+    const totals = this.inputs.load?.of(ID, ['traffic']).tasks;
     const releaseIDs = ofRelease.map((task) => task.ID);
     if (totals && previous.some((task) => totals.get(task.ID)?.requests)) this.#tally.add(totals, releaseIDs);
     return this.#tally.counts;

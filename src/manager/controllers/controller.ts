@@ -24,6 +24,8 @@ export interface ControllerInputs extends OutsideAccess {
   upToDate?: View;
   /** Undefined in a dry run. */
   load?: LoadSource;
+  /** The index of the store up to which all nodes have applied the routes. Undefined in a dry run. */
+  appliedRoutesIndex?: () => number;
   /** Undefined in a dry run. */
   images?: NodeImageNames;
   /** Undefined in a dry run. */

@@ -209,6 +209,11 @@ export class Dispatcher {
     this.scheduleFlush(false);
   }
 
+  /** The index of the store up to which all nodes have applied the routes. */
+  get appliedRoutesIndex(): number {
+    return this.drains.gate.revision;
+  }
+
   /** Under overload elections take longer, and so do sessions without leases. */
   private endLeaderlessGrace(): void {
     const extra_ms = leaderlessGrace_ms * (this.heartbeat_ms / this.heartbeatPeriod.configured_ms - 1);

@@ -235,6 +235,7 @@ export class ManagerRuntime {
           newestLevel: this.#options.newestLevel,
           ...this.#options.outside,
           load,
+          appliedRoutesIndex: () => dispatcher.appliedRoutesIndex,
           images: this.images,
           spareNodes: this.images,
           monotonic_ms: () => clock.monotonic(),

@@ -55,6 +55,8 @@ export class StackCluster {
     `sha256:${createHash('sha256')
       .update(`${/[^/]*\/json/.exec(path)} ${this.pushes}`)
       .digest('hex')}`;
+  /** Nodes have the routes up to this index, and stop no task that has left them later. */
+  appliedRoutesIndex = Number.POSITIVE_INFINITY;
   engine!: FakeEngine;
   readonly #random: Random;
   #schedule!: ControllerSchedule;
@@ -78,7 +80,12 @@ export class StackCluster {
       },
     };
     this.#schedule = new ControllerSchedule(
-      createControllers({ raftStatus: () => undefined, load, ...this.inputs }).filter(({ name }) => name !== without),
+      createControllers({
+        raftStatus: () => undefined,
+        load,
+        appliedRoutesIndex: () => this.appliedRoutesIndex,
+        ...this.inputs,
+      }).filter(({ name }) => name !== without),
       true,
     );
   }
@@ -253,10 +260,14 @@ export class StackCluster {
     }
   }
 
-  #nextState({ NodeID, Status, DesiredState, Spec, ServiceID }: Task, endsRuns: boolean): TaskState | undefined {
+  #nextState(
+    { NodeID, Status, DesiredState, Spec, ServiceID, Version }: Task,
+    endsRuns: boolean,
+  ): TaskState | undefined {
     const state = Status?.State ?? '';
     if (NodeID === '' || isFinal(state)) return undefined;
-    if (stateOrder(DesiredState) >= stateOrder('shutdown')) return 'shutdown';
+    if (stateOrder(DesiredState) >= stateOrder('shutdown'))
+      return Version!.Index > this.appliedRoutesIndex ? undefined : 'shutdown';
     const next = states.find((one) => stateOrder(one) > stateOrder(state));
     if (next === undefined || stateOrder(next) > stateOrder(DesiredState)) return undefined;
     if (next === 'ready' && this.isUnavailable(Spec?.ContainerSpec?.Image ?? '')) return 'rejected';

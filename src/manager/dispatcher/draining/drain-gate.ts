@@ -97,6 +97,11 @@ export class DrainGate {
     return this.waiting.size > 0;
   }
 
+  /** The index of the store up to which the nodes of all managers that report have applied the routes. */
+  get revision(): number {
+    return Math.min(...Array.from(this.progress.values(), ({ revision }) => revision));
+  }
+
   isWaiting(taskID: string): boolean {
     return this.waiting.has(taskID);
   }
@@ -114,8 +119,7 @@ export class DrainGate {
     if (isBeingMoved(task) && task.DesiredState === 'shutdown') return drainTime_ms_max; // nobody waits for it
     if (this.#isReported(task.ID)) return limitsOf(this.store, task).requests_ms;
     const index = task.Version?.Index ?? 0;
-    const haveAllReported = [...this.progress.values()].every(({ revision }) => revision >= index);
-    if (haveAllReported && this.#isReported(streamsOf(task.ID))) return limitsOf(this.store, task).streams_ms;
+    if (this.revision >= index && this.#isReported(streamsOf(task.ID))) return limitsOf(this.store, task).streams_ms;
     return Math.max(stopGracePeriod_ms(task.Spec), report_ms);
   }
 
@@ -129,8 +133,7 @@ export class DrainGate {
 
   private isDrained(task: Task, now_ms: number): boolean {
     for (const since of this.silentSince.values()) if (now_ms - since < this.lost_ms()) return false;
-    const index = task.Version?.Index ?? 0;
-    for (const { revision } of this.progress.values()) if (revision < index) return false;
+    if (this.revision < (task.Version?.Index ?? 0)) return false;
     if (this.#isReported(task.ID) || this.#isReported(streamsOf(task.ID))) return false;
     return this.coversAllNodes();
   }

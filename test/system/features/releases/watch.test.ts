@@ -39,6 +39,23 @@ describe('the watch of a release', () => {
     assert.doesNotMatch(await inspect(), /watched/);
   });
 
+  it('begins, and a rollback ends, only when no node sends requests to the replaced task', async () => {
+    cluster.statusAtStart = () => ({ Addresses: [{}] });
+    await release(failsHalf);
+    for (const [before, after] of [
+      ['2 rolling', '2 watching'],
+      ['1 reverting', '1 rolled-back'],
+    ]) {
+      cluster.appliedRoutesIndex = cluster.store.index;
+      cluster.visit(90, () => cluster.state === before);
+      cluster.visit(10);
+      assert.equal(cluster.state, before);
+      cluster.appliedRoutesIndex = Number.POSITIVE_INFINITY;
+      cluster.visit(1);
+      assert.equal(cluster.state, after);
+    }
+  });
+
   itInFull("remembers the old release's error rate through a restart of the only daemon", async () => {
     await release(failsHalf, routed(), failsHalf);
     cluster.visit(8);
