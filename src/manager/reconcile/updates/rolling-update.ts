@@ -108,9 +108,14 @@ function lastingFailureOf(reconciler: ServiceReconciler, slot: Slot): Task | und
   return isDesiredUp(lost) || mayReturn(reconciler, lost) ? undefined : lost;
 }
 
-/** Whether the task has the present spec and must listen. Restarts have to, so that a repeated update does not pass over a crash loop. */
-const isOnTrial = ({ specMatch }: ServiceReconciler, task: Task): boolean =>
-  task.Readiness?.IsRequired === true && specMatch.hasPresentSpec(task);
+/**
+ * Whether the task has the present spec, and must listen or has yet to replace the slot's earlier version. That includes restarts, so that a repeated
+ * update does not pass over a crash loop or a missing image.
+ */
+function isOnTrial({ specMatch }: ServiceReconciler, { runningTask }: Slot, task: Task): boolean {
+  const isBesideEarlier = runningTask !== undefined && !specMatch.hasPresentSpec(runningTask);
+  return (task.Readiness?.IsRequired === true || isBesideEarlier) && specMatch.hasPresentSpec(task);
+}
 
 /** Such a task that has failed early during this update, unless a later one is ready. */
 function crashOnTrialOf(reconciler: ServiceReconciler, slot: Slot): Task | undefined {
@@ -118,7 +123,7 @@ function crashOnTrialOf(reconciler: ServiceReconciler, slot: Slot): Task | undef
   const since = parseTime(reconciler.service.UpdateStatus?.StartedAt) ?? Number.POSITIVE_INFINITY;
   return [...slot.tasks()].find(
     (task) =>
-      isOnTrial(reconciler, task) &&
+      isOnTrial(reconciler, slot, task) &&
       failedEarly(task, reconciler.updatePolicy) &&
       !isCompletedRun(reconciler, task) &&
       (parseTime(task.Status?.AppliedAt) ?? 0) >= since,
@@ -263,7 +268,7 @@ function measureProgress(
  * is the present one again, or because its node takes no new tasks; until it runs the slot is without a running task all the same.
  */
 function isStillStarting(reconciler: ServiceReconciler, slot: Slot, task: Task): boolean {
-  const isAwaited = isSuccessor(task) || (task.NodeID !== '' && isOnTrial(reconciler, task));
+  const isAwaited = isSuccessor(task) || (task.NodeID !== '' && isOnTrial(reconciler, slot, task));
   return isAwaited && !isTaskReady(task) && !isSlotOutdated(reconciler, slot);
 }
 

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { updateInProgress } from '../../../../../src/manager/reconcile/policy.js';
 import { reason } from '../../../../../src/model/reasons/reasons.js';
 import { isUpToDate } from '../../../../../src/model/service/background-writes.js';
 import { stackLabel } from '../../../../../src/model/service/stack-label.js';
@@ -561,6 +562,19 @@ describe('a rolling update', () => {
         world.settle();
         assert.equal(wantedOf('web:2').length, 1);
         assert.equal(world.running('web').length, 3);
+      });
+
+      it(`pauses again when it is resumed after every slot has tried the image, ${Order}`, () => {
+        updateWith('pause', Order);
+        for (let resumed = 0; resumed < 5; resumed++) {
+          const UpdateStatus = updateInProgress(new Date(world.now).toISOString());
+          world.commit([{ Action: 'update', Service: { ...world.service('web'), UpdateStatus } }]);
+          for (let second = 0; second < 40 && status()?.State === 'updating'; second++) {
+            world.advanceClock(1000);
+            world.settleNow();
+          }
+          assert.equal(status()?.State, 'paused');
+        }
       });
 
       it(`is rolled back with the failure action rollback, ${Order}`, () => {
