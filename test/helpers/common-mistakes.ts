@@ -29,7 +29,7 @@ export const commonMistakes: readonly Mistake[] = [
   },
   {
     name: 'low-limit',
-    flags: '--limit-memory 32M --memory-swappiness 0',
+    flags: '--limit-memory 32M --memory-swappiness 0 --update-monitor 2m', // on a busy machine it outlives the default
     script: 'sleep 1; dd if=/dev/zero of=/dev/null bs=40M count=1 && sleep 9999',
     cause: 'out-of-memory',
     says: /out of memory, with a limit of 32MiB/,

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
+import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -52,12 +53,14 @@ describe('common mistakes, all in one cluster', function () {
   async function createUntilExplained(mistake: Mistake): Promise<void> {
     const [program, ...args] = shoalCommand('-H', `unix://${host().apiSocket}`, ...creation(mistake));
     const child = spawn(program!, args, { stdio: ['ignore', 'ignore', 'pipe'], timeout: 90_000 });
+    const ended = once(child, 'exit');
     let text = '';
     for await (const chunk of child.stderr) {
       text += chunk;
       if (mistake.says.test(text)) child.kill();
     }
-    waitingOutput.set(mistake.name, text);
+    const [code, signal] = await ended;
+    waitingOutput.set(mistake.name, `${text}ended with ${signal ?? code}`);
   }
 
   /** Older engines ignore the platform of an import. */

@@ -10,7 +10,8 @@ import { dataFolder, lockingServer } from './numbered-rows.js';
 export const database = 'shop_db';
 /** The server goes on for this long after it is told to stop, as one with a large checkpoint does. */
 const slowStop = 'sleep 2';
-const healthCheck = 'test ! -e /tmp/sick && pg_isready -h 127.0.0.1';
+/** The same container starts again, and only this directory is then empty. */
+const healthCheck = 'test ! -e /dev/shm/sick && pg_isready -h 127.0.0.1';
 /** Two nodes may run it, so that it could start without its data. */
 const constraint = 'node.hostname!=node1';
 
@@ -221,7 +222,7 @@ export const operations: Record<string, Operation> = {
       await cluster.run(`service scale -d ${database}=1`);
     }),
   'fault: an unhealthy server': ({ lab, manager, replacing }) =>
-    replacing(async () => runInTask(lab, (await runningOf(manager, database))[0]!, 'touch /tmp/sick')),
+    replacing(async () => runInTask(lab, (await runningOf(manager, database))[0]!, 'touch /dev/shm/sick')),
   'fault: a killed server': ({ manager, home, replacing }) =>
     replacing(async () => {
       const [task] = await runningOf(manager, database);
