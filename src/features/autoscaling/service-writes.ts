@@ -18,11 +18,7 @@ function withKeptReplicas(after: Service, { before, given, isAutomatic }: Servic
   const initial = scalePolicyOf(before.Spec) === undefined ? given?.Mode?.Replicated?.Replicas : undefined;
   const Spec = scaledTo(after.Spec!, initial ?? replicasOf(before.Spec));
   // A rollback after a failure takes the previous spec as it is. So that must not be one that has never been tried.
-  const rollsBack =
-    isAutomatic ||
-    before.OpenRelease?.OtherSpec ||
-    before.Release?.RollsBack ||
-    Spec.UpdateConfig?.FailureAction === 'rollback';
+  const rollsBack = isAutomatic || before.OpenRelease?.OtherSpec || Spec.UpdateConfig?.FailureAction === 'rollback';
   const skipsBefore = given !== undefined && rollsBack && awaitsTrial(before);
   const previous = (skipsBefore ? before : after).PreviousSpec;
   return { ...after, Spec, PreviousSpec: previous && scaledTo(previous, replicasOf(Spec)) };

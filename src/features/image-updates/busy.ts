@@ -2,6 +2,7 @@ import { isPaused, isUpdating } from '../../manager/reconcile/policy.js';
 import { taskTemplateOf } from '../../manager/reconcile/service-reconciler.js';
 import { differenceBetween } from '../../manager/reconcile/updates/spec-match.js';
 import { isUnderWay } from '../../manager/volumes/changes.js';
+import { featureLevelOf, newestLevel } from '../../model/feature-level.js';
 import { isSchedulable } from '../../model/node/availability.js';
 import { isAutoscaled } from '../../model/service/autoscaling.js';
 import { openCanariesOf } from '../../model/service/canary-status.js';
@@ -18,6 +19,7 @@ export function whyBusy(view: View, service: Service): string | undefined {
   const { UpdateStatus: status } = service;
   const spec = service.Spec!;
   const what = status?.State.startsWith('rollback') ? 'rollback' : 'update';
+  if (featureLevelOf(view.cluster()) < newestLevel) return 'not all managers are upgraded'; // no release would judge it
   if (isSuspended(service)) return 'its stack is stopped';
   if (isPaused(status)) return `its last ${what} is paused`;
   if (isUpdating(status) || openCanariesOf(service) || hasGoneBack(service)) return `its last ${what} has not finished`;

@@ -34,7 +34,10 @@ class ImageUpdateController implements Controller {
     if (kind === 'Service')
       return [before, after].some((one) => followsImage((one as Service | undefined)?.Spec?.Labels));
     if (kind === 'Task') return this.#waiting.has(((after ?? before) as Task).ServiceID);
-    return kind === 'ImageCheck' || (this.#waiting.size > 0 && ['VolumeBackup', 'VolumeChange', 'Node'].includes(kind));
+    return (
+      kind === 'ImageCheck' ||
+      (this.#waiting.size > 0 && ['VolumeBackup', 'VolumeChange', 'Node', 'Cluster'].includes(kind))
+    );
   }
 
   plan(view: View, now: number, random: Random): ControllerPlan {

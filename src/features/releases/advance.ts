@@ -20,7 +20,7 @@ import { hasGoneBack, isWatched } from '../../model/service/release.js';
 import { isJob } from '../../model/service/service-mode.js';
 import type { Release, ReleasePhase, Service } from '../../model/types.js';
 import { comparePrevious, failsAfterGoingBack, hasFailedToGoBack, hasGoneBackFully, haveLasted } from './comparison.js';
-import { awaitsTrial, type Fault, findFault, isWell, wasDisturbed, works } from './faults.js';
+import { type Fault, findFault, isUntried, isWell, wasDisturbed, works } from './faults.js';
 import {
   goBack,
   goForward,
@@ -35,8 +35,6 @@ import {
 import type { ReleasePlan } from './release-plan.js';
 
 const watch_ms = 5 * 60_000;
-
-const isUndecided = ({ Phase }: Release) => isOneOf(Phase, ['rolling', 'comparing']);
 
 /** Plans the next step of the release. */
 export function advanceRelease(plan: ReleasePlan): void {
@@ -80,7 +78,7 @@ function watch(plan: ReleasePlan): void {
   const until = Date.parse(release.WatchedUntil);
   const isOver = now >= until || isInTheFuture(until - watch_ms, now) || members.length === 0;
   if (fault) doubt(plan, fault);
-  else if (isOver && !members.some(awaitsTrial)) end(plan, 'succeeded');
+  else if (isOver && !members.some(isUntried)) end(plan, 'succeeded');
   else if (release.Fault && isWell(plan)) {
     for (const service of members) plan.setStep(service, 'applied');
     plan.enter('watching', { Fault: undefined, Remark: '' });
@@ -165,10 +163,10 @@ function accept(plan: ReleasePlan): void {
     if (!isPartlyBack) goForward(plan, service);
     if (isPaused(plan.member(service.ID).UpdateStatus)) resumeMember(plan, plan.member(service.ID));
   }
-  for (const service of plan.members)
-    leave(plan, { ...service, Release: service.Release && { ...service.Release, RollsBack: false } });
-  if (isPartlyBack) plan.enter('failed', { IsAccepted: false });
-  else end(plan, 'succeeded');
+  if (isPartlyBack) {
+    for (const service of plan.members) leave(plan, service);
+    plan.enter('failed', { IsAccepted: false });
+  } else end(plan, 'succeeded');
 }
 
 /** Only a deployment, which says what all services are to be, or a change of a suspect ends a comparison. The removal of a job is a fault. */
@@ -190,11 +188,13 @@ function supersede(plan: ReleasePlan): void {
   plan.enter('superseded');
 }
 
-const isTakingOver = ({ view, release, members }: ReleasePlan): boolean =>
-  isUndecided(release) &&
-  [...view.list('Release')].some(
-    (other) => other.ID !== release.ID && isUndecided(other) && members.some(({ ID }) => other.ServiceIDs.includes(ID)),
-  );
+/** Whether another release has yet to hand over its services. */
+function isTakingOver({ view, release, members }: ReleasePlan): boolean {
+  const mayHandOver = ({ Phase }: Release) => isOneOf(Phase, ['rolling', 'comparing']);
+  const hadMember = ({ ID, ServiceIDs }: Release) =>
+    ID !== release.ID && members.some((one) => ServiceIDs.includes(one.ID));
+  return mayHandOver(release) && [...view.list('Release')].some((other) => mayHandOver(other) && hadMember(other));
+}
 
 function end(plan: ReleasePlan, phase: 'succeeded' | 'rolled-back'): void {
   for (const service of plan.members) leave(plan, service);

@@ -3,10 +3,8 @@
 import { isPaused, isUpdating } from '../../manager/reconcile/policy.js';
 import { isRouted } from '../../manager/reconcile/routed-ports.js';
 import { failedProbeOf } from '../../manager/reconcile/updates/frontend-probes.js';
-import { judgeProgress } from '../../manager/status/judge-service.js';
 import { isTaskWanted } from '../../manager/status/service-slots.js';
 import { hasTaskFailed } from '../../model/status/rollout.js';
-import { isTaskReady } from '../../model/task/readiness.js';
 import type { ReleaseFault, Service, Task } from '../../model/types.js';
 import { failMoreOften } from '../canaries/failure-rates.js';
 import { crashesOf, placement_ms } from './faults.js';
@@ -70,7 +68,7 @@ export const hasGoneBackFully = (plan: ReleasePlan, service: Service): boolean =
   !isUpdating(service.UpdateStatus) || findsNoNode(plan, service);
 
 const findsNoNode = (plan: ReleasePlan, service: Service): boolean =>
-  judgeProgress(plan.slotsOf(service)).Waiting?.For === 'node' && plan.seen.lasts(`node ${service.ID}`, placement_ms);
+  plan.progressOf(service).Waiting?.For === 'node' && plan.seen.lasts(`node ${service.ID}`, placement_ms);
 
 const serves = (plan: ReleasePlan, service: Service): boolean =>
   runs(plan, service) && (service.OpenRelease!.Step === 'compared' || hasGoneBackFully(plan, service));
@@ -78,26 +76,22 @@ const serves = (plan: ReleasePlan, service: Service): boolean =>
 /** Whether a task with its present spec is ready, or none is needed. */
 function runs(plan: ReleasePlan, service: Service): boolean {
   const slots = plan.slotsOf(service);
-  const isReady = (task: Task) => isTaskWanted(task) && isTaskReady(task) && slots.hasPresentSpec(task);
-  return slots.tasks.some(isReady) || judgeProgress(slots).IsReached;
+  return slots.ready().some((task) => slots.hasPresentSpec(task)) || plan.progressOf(service).IsReached;
 }
 
 /** With the tasks of the release that still serve, or else with the requests that it has failed. */
 function compareRequests(plan: ReleasePlan, routed: Service, fault: ReleaseFault): Verdict | undefined {
   const slots = plan.slotsOf(routed);
-  const ready = slots.tasks.filter((task) => isTaskWanted(task) && isTaskReady(task));
-  const beside = ready.filter((task) => !slots.hasPresentSpec(task));
-  const counts = plan.seen.countSideBySide(
-    routed,
-    beside,
-    ready.filter((task) => slots.hasPresentSpec(task)),
+  const { beside = [], back = [] } = Object.groupBy(slots.ready(), (task) =>
+    slots.hasPresentSpec(task) ? 'back' : 'beside',
   );
+  const counts = plan.seen.countSideBySide(routed, beside, back);
   const previous = { Requests: counts.OtherRequests, FailedRequests: counts.OtherFailedRequests };
   if (plan.seen.requestsOf(plan, routed).exceedsBaseline(previous, 'early')) return 'no better';
   const { Requests, FailedRequests } = beside.length > 0 ? counts : fault;
-  if (previous.Requests > 0 && failMoreOften({ ...counts, Requests, FailedRequests }, 0, 'early')) return 'better';
+  const isBetter = (when: 'early' | 'final') =>
+    previous.Requests > 0 && failMoreOften({ ...counts, Requests, FailedRequests }, 0, when);
+  if (isBetter('early')) return 'better';
   if (!plan.seen.lasts('requests', requests_ms_max)) return undefined;
-  return previous.Requests > 0 && failMoreOften({ ...counts, Requests, FailedRequests }, 0, 'final')
-    ? 'better'
-    : 'no better';
+  return isBetter('final') ? 'better' : 'no better';
 }

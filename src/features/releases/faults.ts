@@ -7,8 +7,7 @@ import { failedFrontendProbeOf } from '../../manager/reconcile/updates/frontend-
 import { hasUntriedUpdate } from '../../manager/reconcile/updates/own-changes.js';
 import { stackServicesOf } from '../../manager/reconcile/updates/stack-services.js';
 import { writableDataOf } from '../../manager/services/release-strategy.js';
-import { judgeProgress } from '../../manager/status/judge-service.js';
-import { isTaskWanted, runsOnLiveNode, type ServiceSlots, stateTimeOf } from '../../manager/status/service-slots.js';
+import { isTaskWanted, type ServiceSlots, stateTimeOf } from '../../manager/status/service-slots.js';
 import { culpritOf } from '../../manager/status/spec-outcome.js';
 import { explainFailure } from '../../manager/status/task-failures.js';
 import { isOneOf } from '../../model/collections.js';
@@ -31,7 +30,6 @@ import { isJob } from '../../model/service/service-mode.js';
 import { stackOf } from '../../model/service/stack-label.js';
 import { failures_max, monitorPeriod_ms, unknownReason } from '../../model/status/rollout.js';
 import { explainProbe, mayBeStarting } from '../../model/task/probe.js';
-import { isTaskReady } from '../../model/task/readiness.js';
 import type { ReleaseFault, Service, Task } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import { backendsAmong, requestsJudgedBy } from './frontends.js';
@@ -59,7 +57,7 @@ function counts({ members }: ReleasePlan, service: Service): boolean {
 }
 
 /** An idle service shows nothing before a request has woken it, and one that is being put back has yet to start. */
-export const awaitsTrial = (service: Service): boolean =>
+export const isUntried = (service: Service): boolean =>
   isUpdating(service.UpdateStatus)
     ? service.ScaleStatus !== null || service.OpenRelease!.Step === 'kept'
     : service.ScaleStatus !== null && hasUntriedUpdate(service);
@@ -69,7 +67,7 @@ export function works(plan: ReleasePlan, service: Service, { isPatient = false }
   if (!counts(plan, service)) return true;
   if (isUpdating(service.UpdateStatus) || (isPaused(service.UpdateStatus) && !isPatient)) return false;
   const slots = plan.slotsOf(service);
-  const { IsReached, Outdated, Waiting } = judgeProgress(slots);
+  const { IsReached, Outdated, Waiting } = plan.progressOf(service);
   // A node that is away runs its part of a global job later.
   if (isJob(service.Spec!.Mode))
     return IsReached || (Waiting?.For === 'own-node' && plan.seen.lasts(`node ${service.ID}`, placement_ms));
@@ -89,12 +87,17 @@ export function findFault(plan: ReleasePlan): Fault | undefined {
   const judged = plan.members.filter((one) => counts(plan, one));
   // A job first: the services that wait for it fail with it.
   for (const job of isRolling ? withAwaitedJobs(plan.view, judged).filter(({ Spec }) => isJob(Spec!.Mode)) : []) {
-    const fault = failedStart(plan, job);
+    const fault = failedStart(plan, job) ?? failedPlacement(plan, job);
     if (fault) return fault;
   }
   for (const service of judged.filter(({ Spec }) => !isJob(Spec!.Mode))) {
     const startFault = () =>
-      isRolling ? (lostJob(plan, service) ?? failedStart(plan, service) ?? failedProbe(plan, service)) : undefined;
+      isRolling
+        ? (lostJob(plan, service) ??
+          failedStart(plan, service) ??
+          failedPlacement(plan, service) ??
+          failedProbe(plan, service))
+        : undefined;
     const fault = failedUpdate(plan, service) ?? startFault() ?? crashes(plan, service);
     if (fault) return fault;
   }
@@ -149,25 +152,26 @@ export function wasDisturbed(plan: ReleasePlan, { UpdateStatus: update }: Servic
 }
 
 /** Until when a service of the stack that has data, and is no part of the release, was away. That would have hit any release. */
-function disturbedUntil({ view, now, members }: ReleasePlan): number {
+function disturbedUntil(plan: ReleasePlan): number {
+  const { view, now, members, release } = plan;
   const others = members[0] && stackOf(members[0]) ? stackServicesOf(view, members[0]) : [];
   const times = others
-    .filter((one) => !members.some(({ ID }) => ID === one.ID) && !runsToEnd(one) && writableDataOf(view, one.Spec!))
-    .map(({ ID }) => {
-      const tasks = [...view.tasksOfService(ID)];
-      if (tasks.length > 0 && !tasks.some(isTaskWanted) && tasks.some(({ Status }) => Status?.State === 'complete'))
-        return 0;
-      const ready = tasks.filter((task) => isTaskWanted(task) && isTaskReady(task) && runsOnLiveNode(view, task));
-      const readyAt = ready.map(({ Status }) => Date.parse(Status!.ReadyAt ?? Status!.RunningAt));
+    .filter((one) => one.OpenRelease?.ID !== release.ID && !runsToEnd(one) && writableDataOf(view, one.Spec!))
+    .map((one) => plan.slotsOf(one))
+    .filter(
+      (slots) => slots.tasks.some(isTaskWanted) || !slots.tasks.some(({ Status }) => Status?.State === 'complete'),
+    )
+    .map((slots) => {
+      const readyAt = slots.ready().map(({ Status }) => Date.parse(Status!.ReadyAt ?? Status!.RunningAt));
       return Math.min(now, ...readyAt) + reconnect_ms;
     });
   return Math.max(0, ...times);
 }
 
-/** A task that is not restarted, keeps failing, or finds no node. */
+/** A task that is not restarted, or keeps failing. */
 function failedStart(plan: ReleasePlan, service: Service): Fault | undefined {
   const [slots, name] = [plan.slotsOf(service), service.Spec!.Name];
-  const { FinalFailure, Failures } = judgeProgress(slots);
+  const { FinalFailure, Failures } = plan.progressOf(service);
   const keepsFailing =
     restartPolicyOf(service).maxAttempts === 0 &&
     Failures.some(({ At }) => At >= plan.release.PhaseAt) &&
@@ -179,26 +183,28 @@ function failedStart(plan: ReleasePlan, service: Service): Fault | undefined {
         !isUpdating(service.UpdateStatus) &&
         !slots.isRunning(slot),
     );
-  if (FinalFailure || keepsFailing) {
-    // Its readers may have no right to the errors of another stack.
-    const isOwn = stackOf(service) === plan.release.Stack;
-    const error = isOwn
-      ? (FinalFailure?.Message ?? (Failures[0]?.Err || (Failures[0]?.TaskID ? 'it keeps failing' : unknownReason)))
-      : 'it has failed';
-    const task = isOwn ? (FinalFailure?.Task?.ID ?? Failures[0]?.TaskID) : undefined;
-    const reasons = task ? [reason('task-failed', { task })] : [];
-    const cause = isJob(service.Spec!.Mode)
-      ? explained(
-          `the failure of job ${name}${isOwn ? `: ${error}` : ''}`,
-          reason('release-job-failed', { service: name }),
-          ...reasons,
-        )
-      : explained(error, reasons[0] ?? reason('task-failed', { task: '' }));
-    const failed = FinalFailure ? undefined : plan.view.get('Task', task ?? '');
-    const Message = failed ? `${slots.nameOf(failed)} ${explainFailure(failed).Message}` : `${name}: ${error}`;
-    return faultOf(plan, service, cause, { Message });
-  }
-  const unplaced = whyUnplaced(slots);
+  if (!FinalFailure && !keepsFailing) return undefined;
+  // Its readers may have no right to the errors of another stack.
+  const isOwn = stackOf(service) === plan.release.Stack;
+  const error = isOwn
+    ? (FinalFailure?.Message ?? (Failures[0]?.Err || (Failures[0]?.TaskID ? 'it keeps failing' : unknownReason)))
+    : 'it has failed';
+  const task = isOwn ? (FinalFailure?.Task?.ID ?? Failures[0]?.TaskID) : undefined;
+  const reasons = task ? [reason('task-failed', { task })] : [];
+  const cause = isJob(service.Spec!.Mode)
+    ? explained(
+        `the failure of job ${name}${isOwn ? `: ${error}` : ''}`,
+        reason('release-job-failed', { service: name }),
+        ...reasons,
+      )
+    : explained(error, reasons[0] ?? reason('task-failed', { task: '' }));
+  const failed = FinalFailure ? undefined : plan.view.get('Task', task ?? '');
+  const Message = failed ? `${slots.nameOf(failed)} ${explainFailure(failed).Message}` : `${name}: ${error}`;
+  return faultOf(plan, service, cause, { Message });
+}
+
+function failedPlacement(plan: ReleasePlan, service: Service): Fault | undefined {
+  const [slots, name, unplaced] = [plan.slotsOf(service), service.Spec!.Name, whyUnplaced(plan, service)];
   if (unplaced === undefined || !plan.seen.lasts(`node ${service.ID}`, placement_ms)) return undefined;
   // Once one of its tasks has a node, the cluster is short of room, and the release is not at fault.
   const stays =

@@ -8,7 +8,6 @@ import {
 } from '../../manager/reconcile/updates/failure-action.js';
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
 import { updatedService } from '../../manager/services/write-service.js';
-import { judgeProgress } from '../../manager/status/judge-service.js';
 import { dataOfService } from '../../manager/volumes/service-data.js';
 import { specAfterRollback } from '../../model/labels/protections.js';
 import { type Explanation, explained, reason } from '../../model/reasons/reasons.js';
@@ -102,7 +101,7 @@ function undo(plan: ReleasePlan, service: Service, Spec: ServiceSpec): void {
 
 /** A task that runs ends by itself, and no other starts. A job that has only run again keeps its result. */
 function endJob(plan: ReleasePlan, job: Service, Spec: ServiceSpec | undefined): void {
-  const { IsReached, FinalFailure } = judgeProgress(plan.slotsOf(job));
+  const { IsReached, FinalFailure } = plan.progressOf(job);
   const hasNewSpec = Spec !== undefined && hasNewTaskSpec(job);
   const back = Spec ? { ...swapped(job, Spec), PreviousSpec: null } : job;
   const Release = { ...job.Release!, SkipsJobs: job.Release!.SkipsJobs || hasNewSpec || !(IsReached || FinalFailure) };
@@ -199,6 +198,7 @@ export function sharersOf({ view, members }: ReleasePlan, service: Service): Ser
   const sourcesOf = ({ Spec, OpenRelease }: Service) =>
     OpenRelease?.Data && !isJob(Spec!.Mode) ? dataOfService(view, Spec!).map(({ source }) => source) : [];
   const own = sourcesOf(service);
+  if (own.length === 0) return [service];
   return members.filter((one) => one.ID === service.ID || sourcesOf(one).some((source) => own.includes(source)));
 }
 

@@ -1,4 +1,5 @@
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
+import { judgeProgress } from '../../manager/status/judge-service.js';
 import { ServiceSlots } from '../../manager/status/service-slots.js';
 import { asBackgroundWrite } from '../../model/service/background-writes.js';
 import type { OperationInit, Release, ReleaseFault, ReleasePhase, ReleaseStep, Service } from '../../model/types.js';
@@ -10,6 +11,9 @@ import type { Observation } from './observation.js';
 export class ReleasePlan {
   readonly #services = new Map<string, Service>();
   readonly #others: OperationInit[] = [];
+  readonly #slots = new Map<Service, ServiceSlots>();
+  readonly #progress = new Map<Service, ReturnType<typeof judgeProgress>>();
+  #members: Service[] | undefined;
   #next: Release | undefined;
 
   /** `release`: as it is stored, with all services that name it. */
@@ -22,7 +26,8 @@ export class ReleasePlan {
 
   /** Its services as the plan leaves them. */
   get members(): Service[] {
-    return this.release.ServiceIDs.map((id) => this.member(id)).filter((one) => this.#isMember(one));
+    this.#members ??= this.release.ServiceIDs.map((id) => this.member(id)).filter((one) => this.#isMember(one));
+    return this.#members;
   }
 
   /** Those that a later change has taken away; undefined for one that was removed. */
@@ -43,11 +48,19 @@ export class ReleasePlan {
   }
 
   slotsOf(service: Service): ServiceSlots {
-    return new ServiceSlots({ view: this.view, service, now_ms: this.now });
+    return this.#slots.getOrInsertComputed(
+      service,
+      () => new ServiceSlots({ view: this.view, service, now_ms: this.now }),
+    );
+  }
+
+  progressOf(service: Service): ReturnType<typeof judgeProgress> {
+    return this.#progress.getOrInsertComputed(service, () => judgeProgress(this.slotsOf(service)));
   }
 
   write(service: Service): void {
     this.#services.set(service.ID, service);
+    this.#members = undefined;
   }
 
   setStep(service: Service, Step: ReleaseStep): void {

@@ -4,6 +4,7 @@ import type { Route } from '../../api/http/router.js';
 import { propose } from '../../api/objects/propose.js';
 import { retryOnConflict, updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
 import { ShoalError } from '../../model/errors.js';
+import { servicesOfRelease } from './status.js';
 
 export const releaseRoutes: readonly Route[] = [
   { method: 'POST', pattern: '/shoal/stacks/{name}/accept', access: 'operators', handle: accept },
@@ -13,9 +14,8 @@ async function accept(api: Api, context: RequestContext): Promise<void> {
   const [manager, stack] = [requireManager(api), context.params.name!];
   await retryOnConflict(async () => {
     const view = await manager.read();
-    const named = new Set(Array.from(view.list('Service'), ({ OpenRelease }) => OpenRelease?.ID));
     const open = [...view.list('Release')].filter(
-      ({ ID, Stack, Phase }) => Stack === stack && named.has(ID) && Phase !== 'reverting',
+      (one) => one.Stack === stack && one.Phase !== 'reverting' && servicesOfRelease(view, one).length > 0,
     );
     if (open.length === 0)
       throw new ShoalError('not-found', `stack ${stack} has no release that is watched or has paused`);

@@ -4,19 +4,23 @@ import { type FeatureStatus, newProblem } from '../../manager/status/judgement.j
 import { awaitsVerdict } from '../../manager/status/update-report.js';
 import { hasNewTaskSpec, isWatched, releaseDefaultsOf } from '../../model/service/release.js';
 import { isJob } from '../../model/service/service-mode.js';
+import type { Release, Service } from '../../model/types.js';
+import type { View } from '../../store/view.js';
 
 const progress = {
   comparing: 'Shoal is trying the previous version',
   reverting: 'It is being rolled back',
 } as Record<string, string | undefined>;
 
+/** The services that have not left the release. */
+export const servicesOfRelease = (view: View, { ID, ServiceIDs }: Release): Service[] =>
+  ServiceIDs.flatMap((id) => view.get('Service', id) ?? []).filter(({ OpenRelease }) => OpenRelease?.ID === ID);
+
 /** A service whose update is paused, or has been rolled back, says so itself. */
 export const releaseStatus: FeatureStatus = {
   problems: (view) =>
-    [...view.list('Release')].flatMap(({ ID, Stack, Phase, Fault, Remark, ServiceIDs }) => {
-      const members = ServiceIDs.flatMap((id) => view.get('Service', id) ?? []).filter(
-        (one) => one.OpenRelease?.ID === ID,
-      );
+    [...view.list('Release')].flatMap((release) => {
+      const [{ ID, Stack, Phase, Fault, Remark }, members] = [release, servicesOfRelease(view, release)];
       const isShown =
         members.every(({ Spec }) => Phase === 'failed' && isJob(Spec!.Mode)) ||
         members.some((one) => isPaused(one.UpdateStatus) && !awaitsVerdict(view, one));

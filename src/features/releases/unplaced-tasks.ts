@@ -1,20 +1,20 @@
 import { isUpdating } from '../../manager/reconcile/policy.js';
-import { judgeProgress } from '../../manager/status/judge-service.js';
-import { isTaskWanted, type ServiceSlots } from '../../manager/status/service-slots.js';
+import { isTaskWanted } from '../../manager/status/service-slots.js';
 import { isUnderWay } from '../../manager/volumes/changes.js';
 import { parseConstraints, satisfies } from '../../model/node/constraints.js';
 import { factsOf, hasReason, nodeIDsOf } from '../../model/reasons/reasons.js';
 import { isFinal } from '../../model/task/task-states.js';
-import type { Task } from '../../model/types.js';
+import type { Service, Task } from '../../model/types.js';
 import { demandOf } from '../../scheduler/demand.js';
 import type { View } from '../../store/view.js';
+import type { ReleasePlan } from './release-plan.js';
 
 /** Why no node can run a task of the service's present spec; undefined if its tasks have nodes, or wait for something that may end. */
-export function whyUnplaced(slots: ServiceSlots): string | undefined {
-  const { Waiting } = judgeProgress(slots);
+export function whyUnplaced(plan: ReleasePlan, service: Service): string | undefined {
+  const [slots, { Waiting }] = [plan.slotsOf(service), plan.progressOf(service)];
   if (Waiting?.For === 'node') return Waiting.Message;
   return slots.tasks.some((task) => slots.hasPresentSpec(task) && isTooLargeForItsDataNode(slots.view, task))
-    ? `insufficient resources on the node that has the data of ${slots.service.Spec!.Name}`
+    ? `insufficient resources on the node that has the data of ${service.Spec!.Name}`
     : undefined;
 }
 

@@ -31,9 +31,7 @@ export function restartPolicyOf({ Spec, Release }: Pick<Service, 'Spec' | 'Relea
 export function updatePolicyOf(service: Service): UpdatePolicy {
   const rollingBack = service.UpdateStatus?.State === 'rollback_started';
   const config = (rollingBack ? service.Spec?.RollbackConfig : service.Spec?.UpdateConfig) ?? null;
-  const { RollsBack, Data } = service.Release ?? {}; // 0.5.0 sets both
-  const isUnjudged = RollsBack && !Data && !service.OpenRelease && !service.UpdateStatus?.Restart;
-  const rollsBack = (isOwnImageUpdate(service) && !service.OpenRelease?.Data) || isUnjudged;
+  const rollsBack = isOwnImageUpdate(service) && !service.OpenRelease; // a change by Docker's client has ended its release
   // A release that has worked, and was no worse than the version before it, is put back whatever its tasks do.
   const asked = service.OpenRelease?.Step === 'kept' ? 'continue' : config?.FailureAction;
   const startsFirst =

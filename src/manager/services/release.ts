@@ -52,8 +52,7 @@ export function releaseAfter(after: Service, update: ServiceUpdate): ReleaseFiel
 
   const ID = deploymentID || `${before.ID}.${before.Version?.Index}`;
   const OpenRelease = { ...wayBackOf(after, update), ID, Step: 'applied' as const, Data: writableDataOf(view, spec) };
-  const RollsBack = Boolean(OpenRelease.OtherSpec) && !OpenRelease.Data && !given.UpdateConfig?.FailureAction;
-  return { Release: Release && { ...Release, DeploymentID: ID, RollsBack }, OpenRelease };
+  return { Release: Release && { ...Release, DeploymentID: ID }, OpenRelease };
 }
 
 function settingsOf(view: View, service: Service, before = service, given = service.Spec!): ReleaseSettings {

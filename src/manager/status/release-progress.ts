@@ -2,11 +2,10 @@ import { featureLevelOf, newestLevel } from '../../model/feature-level.js';
 import { factsOf } from '../../model/reasons/reasons.js';
 import { hasNewTaskSpec, outcomeOf, runsToEnd } from '../../model/service/release.js';
 import type { ReleaseProgress } from '../../model/status/rollout.js';
-import { isTaskReady } from '../../model/task/readiness.js';
 import type { Release, Service, Task } from '../../model/types.js';
 import { countOf, shortImage } from '../../model/wording.js';
 import type { JudgedService } from './judgement.js';
-import { isTaskWanted, runsOnLiveNode, ServiceSlots } from './service-slots.js';
+import { ServiceSlots } from './service-slots.js';
 import { judgeSpec } from './spec-outcome.js';
 
 /** What a command that waits for the service shows of the release with that ID. Without one, the command judges the service by itself. */
@@ -41,12 +40,11 @@ function faultOf({ view, service }: JudgedService, release: Release): Partial<Re
 }
 
 function describeRunning(slots: ServiceSlots): string {
-  const { view, service, tasks } = slots;
+  const { service } = slots;
   const isBack = service.UpdateStatus?.State.startsWith('rollback') ?? false;
   const versionOf = (task: Task) =>
     `the ${slots.hasPresentSpec(task) === isBack ? 'previous' : 'new'} version (${shortImage(task.Spec?.ContainerSpec?.Image ?? '')})`;
-  const ready = tasks.filter((task) => isTaskWanted(task) && isTaskReady(task) && runsOnLiveNode(view, task));
-  const parts = [...Map.groupBy(ready, versionOf)].map(
+  const parts = [...Map.groupBy(slots.ready(), versionOf)].map(
     ([version, { length }]) => `${countOf(length, 'task')} of ${version}`,
   );
   return `${service.Spec!.Name} ${parts.length > 0 ? `now runs ${parts.join(' and ')}` : 'has no ready task'}.`;

@@ -4,7 +4,7 @@ import { isNeverRestarted, isSkippedJob } from '../../model/service/release-jobs
 import { isGlobal, isJob, totalCompletions } from '../../model/service/service-mode.js';
 import { hasFinished, hasTaskFailed, mayComplete, monitorPeriod_ms } from '../../model/status/rollout.js';
 import { isRestarting } from '../../model/task/local-restarts.js';
-import { lacksNeededPort } from '../../model/task/readiness.js';
+import { isTaskReady, lacksNeededPort } from '../../model/task/readiness.js';
 import { isSpared, nodeReturn_ms } from '../../model/task/spared-tasks.js';
 import { isFinal, isStopRequested } from '../../model/task/task-states.js';
 import type { Service, Task } from '../../model/types.js';
@@ -80,6 +80,11 @@ export class ServiceSlots implements JudgedService {
 
   hasPresentSpec(task: Task): boolean {
     return this.#current.has(this.service, task);
+  }
+
+  /** The tasks that serve, and are to. */
+  ready(): Task[] {
+    return this.tasks.filter((task) => isTaskWanted(task) && isTaskReady(task) && runsOnLiveNode(this.view, task));
   }
 
   /** Those that count: a node that no longer has a task of a global service is not to have one. */

@@ -1,5 +1,6 @@
 import { isOneOf } from '../../model/collections.js';
 import { factsOf, hasReason, reasonCodeOf } from '../../model/reasons/reasons.js';
+import { isUndecided } from '../../model/service/release.js';
 import type { Problem, UpdateReport } from '../../model/status/report.js';
 import { hasTaskFailed } from '../../model/status/rollout.js';
 import { asShownInProgress } from '../../model/task/readiness.js';
@@ -80,7 +81,7 @@ function hasPreviousSpecFailed({ service, tasks }: ServiceSlots): boolean {
 export const awaitsVerdict = (view: View, { OpenRelease, UpdateStatus }: Service): boolean =>
   OpenRelease?.Step !== 'blocked' &&
   !hasReason(UpdateStatus, 'by-user') &&
-  isOneOf(view.get('Release', OpenRelease?.ID ?? '')?.Phase, ['rolling', 'comparing', 'reverting']);
+  isUndecided(view.get('Release', OpenRelease?.ID ?? ''));
 
 export function pausedUpdateProblem(slots: ServiceSlots, update: UpdateReport | undefined): Problem | undefined {
   const { service } = slots;
@@ -104,11 +105,11 @@ export function pausedUpdateProblem(slots: ServiceSlots, update: UpdateReport | 
   });
 }
 
-/** Nobody may have waited for the update. A rollback that a user asked for has no cause, and is no problem. */
+/** Nobody may have waited for the update. A rollback that a user asked for has no cause, and one for another service is that service's problem. */
 export function rolledBackProblem(slots: ServiceSlots, update: UpdateReport | undefined): Problem | undefined {
   const { service } = slots;
   if (update?.State !== 'rollback_started' && update?.State !== 'rollback_completed') return undefined;
-  if ((reasonCodeOf(service.UpdateStatus) ?? 'stop-first') === 'stop-first') return undefined;
+  if (isOneOf(reasonCodeOf(service.UpdateStatus) ?? 'stop-first', ['stop-first', 'same-release'])) return undefined;
   // Until its release has ended, the service may yet go forward again.
   if (service.OpenRelease || !slots.isWithin(update.StartedAt, rollbackShown_ms)) return undefined;
   const { Details, advice, Facts } = explainStop(slots, update);

@@ -2,7 +2,15 @@ import { isOneOf } from '../collections.js';
 import { hasReason } from '../reasons/reasons.js';
 import { awaitsPorts } from '../task/readiness.js';
 import { isLaterState } from '../task/task-states.js';
-import type { DeploymentOutcome, Release, ReleaseDefaults, Service, ServiceSpec, Task } from '../types.js';
+import type {
+  DeploymentOutcome,
+  Release,
+  ReleaseDefaults,
+  ReleasePhase,
+  Service,
+  ServiceSpec,
+  Task,
+} from '../types.js';
 import { optionLabel } from './container-options/container-options.js';
 import { httpCheckKey } from './container-options/http-check.js';
 import { monitor_ms_default } from './policy-defaults.js';
@@ -13,6 +21,10 @@ import { isJob } from './service-mode.js';
 
 /** How long a task must run that offers no evidence that it works. */
 const withoutEvidence_ms = 2_000;
+
+/** Whether a command that waits for the release has no outcome yet. */
+export const isUndecided = (release: { Phase?: ReleasePhase | undefined } | undefined): boolean =>
+  isOneOf(release?.Phase, ['rolling', 'comparing', 'reverting']);
 
 /** Whether the service has the spec from before its release. */
 export const hasGoneBack = ({ OpenRelease }: Service): boolean => isOneOf(OpenRelease?.Step, ['compared', 'undone']);

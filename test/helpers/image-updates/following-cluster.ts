@@ -47,8 +47,14 @@ export class FollowingCluster extends StackCluster {
 
   override async start(): Promise<this> {
     this.store.watch(({ changes }) => {
-      for (const { kind, before, after } of changes)
-        if (kind === 'Task' && !before) this.started.push(this.buildOf({ TaskTemplate: (after as Task).Spec }));
+      for (const change of changes.filter(({ kind }) => kind === 'Task')) {
+        const [before, after] = [change.before, change.after] as (Task | undefined)[];
+        // A delayed restart counts once it is told to run.
+        const begins = after?.StartAfter
+          ? after.DesiredState === 'running' && before?.DesiredState !== 'running'
+          : !before;
+        if (begins) this.started.push(this.buildOf({ TaskTemplate: after!.Spec }));
+      }
     });
     return super.start();
   }

@@ -1,4 +1,5 @@
 import type { Service } from '../../../model/api-types.js';
+import { isUndecided } from '../../../model/service/release.js';
 import type { Rollout } from '../../../model/status/rollout.js';
 import type { CommandContext } from '../../base/context.js';
 import { CliError, DaemonError } from '../../base/errors.js';
@@ -7,7 +8,7 @@ import { createProgressLines, type ProgressLines, silentLines } from '../../base
 import { oneLine } from '../../base/output/table.js';
 import { progressLines, type SlotPositions } from './convergence.js';
 import { ProblemPrinter } from './problem-printer.js';
-import { isUndecided, outcomeLines, watchLine } from './release-lines.js';
+import { outcomeLines, watchLine } from './release-lines.js';
 import { getRollouts, nodeWait_ms } from './rollouts.js';
 
 const poll_ms = 200;

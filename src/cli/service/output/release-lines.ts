@@ -1,9 +1,5 @@
-import { isOneOf } from '../../../model/collections.js';
 import type { Rollout } from '../../../model/status/rollout.js';
 import { oneLine } from '../../base/output/table.js';
-
-export const isUndecided = (release: Rollout['Release']): boolean =>
-  isOneOf(release?.Phase, ['rolling', 'comparing', 'reverting']);
 
 /** For the end of a command that has failed. */
 export const outcomeLines = (rollouts: readonly Rollout[]): string[] =>

@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
+import { mock } from 'node:test';
 import { createImageUpdateController } from '../../../../src/features/image-updates/controller.js';
 import { withImageNamed } from '../../../../src/features/image-updates/spec-image.js';
 import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
 import { updatedService } from '../../../../src/manager/services/write-service.js';
 import { noLoad } from '../../../../src/manager/usage/service-load.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
+import { newestLevel } from '../../../../src/model/feature-level.js';
 import { seededRandom } from '../../../../src/model/random.js';
 import type { Service, Task } from '../../../../src/model/types.js';
 import { app, FollowingCluster } from '../../../helpers/image-updates/following-cluster.js';
@@ -197,6 +199,14 @@ describe('a service that follows its image', () => {
         assert.equal(cluster.build, expected);
       });
 
+    it('keeps it if the image from before does not start either', async () => {
+      await create('--replicas 1');
+      cluster.isBroken = () => true;
+      begin('1.0.1');
+      cluster.pass(30);
+      assert.deepEqual([cluster.build, cluster.started.includes('1.0.0')], ['1.0.1', true]);
+    });
+
     it('gives it only to its canaries', async () => {
       await create(
         '--replicas 4 -p 80:80 --update-parallelism 0 --update-order start-first --label shoal.canary.replicas=1',
@@ -308,6 +318,18 @@ describe('a service that follows its image', () => {
     assert.deepEqual(state(), ['1.0.1', undefined, 'busy']);
     cluster.settle();
     assert.deepEqual(cluster.started, ['1.0.1', '1.0.1', '1.0.2', '1.0.2']);
+  });
+
+  it('waits while a manager of the previous release remains', async () => {
+    await create();
+    const stored = cluster.store.cluster()!;
+    const level = mock.method(cluster.store, 'cluster', () => ({ ...stored, FeatureLevel: newestLevel - 1 }));
+    cluster.push('1.0.1');
+    cluster.ask();
+    assert.deepEqual([plan().transactions, cluster.verdict.message], [[], 'not all managers are upgraded']);
+    level.mock.restore();
+    cluster.settle();
+    assert.equal(cluster.build, '1.0.1');
   });
 
   it('waits until a user has promoted its canaries', async () => {

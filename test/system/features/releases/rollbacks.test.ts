@@ -120,7 +120,8 @@ describe('a release of a stack', () => {
     const builds = ['web', 'worker', 'nightly', 'cache'].map((name) => cluster.buildOf(stored(name).Spec));
     assert.deepEqual(builds, ['1', '1', '1', 'cache1']);
     assert.equal([...cluster.store.tasksOfService(stored('nightly').ID)].length, 0);
-    assert.match(await status(), /due to the failure of shop_web in the same release/);
+    assert.match(stored('worker').Release!.Message, /the failure of shop_web in the same release/);
+    assert.deepEqual((await status()).match(/^warning: .*/gm), ['warning: The update of shop_web was rolled back']);
   });
 
   it('that was paused still has to prove itself when scaling resumes it', async () => {

@@ -53,7 +53,8 @@ describe('the trash', () => {
     for (const line of commandIn(message).split(' && ')) await run(line.replace('shoal ', ''));
   };
   const asToken = async (Role: string, Stack: string) => {
-    const { body } = await cluster.api.call('POST', '/shoal/tokens/create', { Name: `${Role}-${Stack}`, Role, Stack });
+    const { body } = await cluster.api.call('POST', '/shoal/tokens/create', { Name: `${Role}${Stack}`, Role, Stack });
+    assert.ok(body.Token, body.message);
     const headers = { Authorization: `Bearer ${body.Token}` };
     return (method: string, path = '') => cluster.api.call(method, `/shoal/trash${path}`, undefined, headers);
   };

@@ -7,10 +7,11 @@ import { oneLine } from '../../../../cli/base/output/table.js';
 import { progressSummary } from '../../../../cli/service/output/convergence.js';
 import { readLogFrames } from '../../../../cli/service/output/log-frames.js';
 import { ProblemPrinter } from '../../../../cli/service/output/problem-printer.js';
-import { isUndecided, outcomeLines, watchLine } from '../../../../cli/service/output/release-lines.js';
+import { outcomeLines, watchLine } from '../../../../cli/service/output/release-lines.js';
 import { getRollouts, nodeWait_ms } from '../../../../cli/service/output/rollouts.js';
 import { maskOutput } from '../../../../model/access/mask-output.js';
 import { isOneOf } from '../../../../model/collections.js';
+import { isUndecided } from '../../../../model/service/release.js';
 import { failures_max, type ReleaseProgress, type Rollout, unknownReason } from '../../../../model/status/rollout.js';
 
 /** Less often after a while: a long wait needs no quick answer. */

@@ -49,10 +49,7 @@ export const updatePromises: readonly GuidePromise[] = [
       const stated = before.Spec?.UpdateConfig?.FailureAction;
       const culpritID = moment.view.get('Release', before.OpenRelease?.ID ?? '')?.Fault?.ServiceID ?? service.ID;
       if (before.OpenRelease && (!stated || past.isImageByLeader || culpritID !== service.ID)) return false;
-      const action =
-        failureActionOf(before) === 'pause' && (past.isImageByLeader || before.Release?.RollsBack)
-          ? 'rollback'
-          : failureActionOf(before);
+      const action = failureActionOf(before) === 'pause' && past.isImageByLeader ? 'rollback' : failureActionOf(before);
       if (isRollbackAfterFailure(service, before)) return action !== 'rollback' && `it is rolled back with ${action}`;
       const haveCanariesFailed = service.CanaryStatus?.State === 'failed';
       const mayPause =
