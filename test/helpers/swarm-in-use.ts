@@ -161,12 +161,12 @@ export async function takeOver(host: Host, ...args: string[]): Promise<string> {
   return stdout;
 }
 
-/** What databases and jobs have written: a line for each volume of each host, sorted. */
+/** What databases and jobs have written: a line for each volume of each host, sorted. The trash's files of containers are left out. */
 export async function readVolumes({ hosts }: Lab): Promise<string[]> {
   const lines: string[] = [];
   for (const host of hosts) {
     const listed = await engineOutput(host, 'volume', 'ls', '--format={{.Name}} {{.Mountpoint}}');
-    for (const [, name, folder] of listed.matchAll(/^(\S+) (.+)$/gm)) {
+    for (const [, name, folder] of listed.matchAll(/^(?!shoal-(?:copy|saved)-\w+-(?:early|files))(\S+) (.+)$/gm)) {
       const { stdout } = await host.exec(['cat', `${folder}/starts`]);
       lines.push(`${name}: ${stdout.trim().replaceAll('\n', ' ')}`);
     }
