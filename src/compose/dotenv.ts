@@ -2,12 +2,15 @@ import { decodeLossy, decodeText, fileErrorMessage } from '../model/text-files.j
 import { escapedCharacters } from '../template/quote.js';
 import { ComposeError } from './errors.js';
 import { type Environment, substitute, variableOf } from './interpolate.js';
+import { Budget, checkFileSize } from './limits.js';
 import type { Surroundings } from './surroundings.js';
 
 /** What reading files of variables needs. */
 export interface EnvFileContext extends Pick<Surroundings, 'readFile'> {
   /** Called for every variable that a file uses and nothing sets; it is replaced by an empty string. */
   missing(file: string, variable: string): void;
+  /** That of the project; without it, each file has its own. */
+  readonly budget?: Budget;
 }
 
 export interface DotenvOptions {
@@ -17,6 +20,7 @@ export interface DotenvOptions {
   interpreted?(line: number): void;
   /** Called for a value that is followed by a word, which Compose drops. */
   cut?(line: number): void;
+  budget?: Budget | undefined;
 }
 
 const blank = /(?:\s|#[^\n]*)*/y;
@@ -25,6 +29,7 @@ const doubleQuoted = /"((?:\\[\s\S]|[^"\\])*)"/y;
 /** Where a backslash before the only closing quote would leave the value open, it is a backslash. */
 const singleQuoted = /'((?:\\[\s\S]|[^'\\])*|[^']*)'/y;
 const restOfLine = /[^\n]*/y;
+const endOfLine = /[^\S\n]*(?:[#\n]|$)/y;
 const escapeSequence = /\\(?:([abfnrtv\\"$])|0(\d{0,3}))/g;
 const escaped: Readonly<Record<string, string>> = { ...escapedCharacters, $: '$$' }; // `$$` is no variable
 
@@ -38,10 +43,16 @@ export function parseDotenv(
   file: string,
   environment: Environment,
   missing: (variable: string) => void,
-  { earlier, interpreted, cut }: DotenvOptions = {},
+  { earlier, interpreted, cut, budget = new Budget() }: DotenvOptions = {},
 ): Map<string, string> {
   const found = new Map(earlier);
-  const lookUp = (variable: string) => variableOf(environment, variable) ?? found.get(variable);
+  budget.meter('env files', file)(1 + found.size, text.length);
+  const meter = budget.meter('variables');
+  const lookUp = (variable: string) => {
+    const value = variableOf(environment, variable) ?? found.get(variable);
+    meter(1, value?.length);
+    return value;
+  };
   const source = text.includes('\n') ? text : text.replaceAll('\r', '\n');
   let [at, line] = [0, 1];
   const peek = (pattern: RegExp) => {
@@ -68,19 +79,20 @@ export function parseDotenv(
   /** The variable whose closing quote stands before this place, on the same line. */
   let before: string | undefined;
   for (take(blank); at < source.length; take(blank)) {
-    const [first, written] = [line, peek(restOfLine)![0].trim()];
+    const first = line;
     try {
+      meter(1);
       const [, key, separator, spaces] = take(name) ?? [];
       if (key === undefined && before !== undefined)
         throw new ComposeError(`the value of ${before} continues after its closing quote; put all of it in quotes`);
       if (key === undefined)
-        throw new ComposeError(`${JSON.stringify(written)} is not a variable: expected NAME=VALUE`);
-      const raw = `${spaces}${peek(restOfLine)![0].replace(/\r$/, '')}`;
+        throw new ComposeError(`${JSON.stringify(peek(restOfLine)![0].trim())} is not a variable: expected NAME=VALUE`);
+      const raw = before === undefined && `${spaces}${peek(restOfLine)![0].replace(/\r$/, '')}`;
       const value = separator === undefined ? lookUp(key) : takeValue(key);
       if (value !== undefined) found.set(key, value);
       if (before !== undefined) cut?.(first);
       else if (separator !== undefined && value !== raw) interpreted?.(first);
-      before = /^\s*(?:#|$)/.test(peek(restOfLine)![0]) ? undefined : key;
+      before = peek(endOfLine) ? undefined : key;
     } catch (thrown) {
       throw thrown instanceof ComposeError ? new ComposeError(`${thrown.message} (${file}:${first})`) : thrown;
     }
@@ -106,13 +118,14 @@ export async function readDotenv(
     content = await context.readFile(path);
   } catch (thrown) {
     const isAbsent = ['ENOENT', 'EISDIR', 'ENOTDIR'].includes((thrown as NodeJS.ErrnoException).code ?? '');
-    if (isAbsent && !isRequired) return new Map(options.earlier);
-    throw new ComposeError(fileErrorMessage(path, thrown), { cause: thrown });
+    if (!isAbsent || isRequired) throw new ComposeError(fileErrorMessage(path, thrown), { cause: thrown });
+    content = Buffer.alloc(0);
   }
+  checkFileSize(content, path);
   const missing = (variable: string) => context.missing(path, variable);
   const text = decodeLossy(content);
   if (text.includes('\0')) decodeText(content, path); // throws with the line
-  const found = parseDotenv(text, path, environment, missing, options);
+  const found = parseDotenv(text, path, environment, missing, { ...options, budget: context.budget });
   // Comments may have invalid bytes, but values must not.
   if (found.values().some((value) => value.includes('\uFFFD'))) decodeText(content, path);
   return found;

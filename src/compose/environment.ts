@@ -5,6 +5,7 @@ import { differences } from './differences.js';
 import { type EnvFileContext, readDotenv } from './dotenv.js';
 import { ComposeError } from './errors.js';
 import { type Environment, variableOf } from './interpolate.js';
+import { checkFileSize } from './limits.js';
 import { noteDifference, type Project, resolveProjectPath } from './project.js';
 import { readEnvFile } from './raw-env-file.js';
 import type { ComposeService } from './schema-service.js';
@@ -33,6 +34,8 @@ export async function readProjectEnvironment(
   let found = new Map<string, string>();
   for (const path of paths)
     found = await readDotenv(context, path, inherited, { isRequired: files.length > 0, earlier: found });
+  if (found.size === 0) return inherited;
+  context.budget?.meter('env files', paths[0])(Object.keys(inherited).length);
   return { ...Object.fromEntries(found), ...inherited };
 }
 
@@ -52,9 +55,11 @@ export async function readServiceFiles(
   service: ComposeService,
 ): Promise<Pick<ComposeService, 'environment' | 'labels' | 'security_opt'>> {
   const labels = await resolveLabels(context, project, service);
-  const profiles = (service.security_opt ?? []).map((option) => withSeccompProfile(context, project.directory, option));
+  const profiles: string[] = [];
+  for (const option of service.security_opt ?? [])
+    profiles.push(await withSeccompProfile(context, project.directory, option));
   return {
-    ...(profiles.length > 0 && { security_opt: await Promise.all(profiles) }),
+    ...(profiles.length > 0 && { security_opt: profiles }),
     environment: await resolveEnvironment(context, project, name, service),
     ...(labels !== undefined && { labels }),
   };
@@ -70,13 +75,22 @@ async function resolveEnvironment(
   const keys = ['services', name, 'env_file'];
   const own = withInherited(service.environment ?? new Map(), project.environment);
   const known = Object.fromEntries([...own].filter(([, value]) => value !== null)) as Environment;
-  const env = { ...known, ...project.environment };
+  const env = service.env_file ? { ...known, ...project.environment } : {};
   let found = new Map<string, string>();
   for (const { path, isRequired, isRaw } of service.env_file ?? []) {
     const file = resolveProjectPath(path, project);
     const note = (text: string) => (line: number) => project.notes.add(text, keys, { file, line });
+    const meter = context.budget?.meter('env files', file);
+    meter?.(Object.keys(env).length);
     if (isRaw) {
-      for (const line of await readEnvFile({ env, readFile: (one) => context.readFile(one) }, file, isRequired)) {
+      const readFile = async (one: string) => {
+        const content = await context.readFile(one);
+        checkFileSize(content, file);
+        meter?.(0, content.length);
+        return content;
+      };
+      for (const line of await readEnvFile({ env, readFile }, file, isRequired)) {
+        meter?.(1, line.length);
         found.set(...splitPair(line));
       }
     } else {
@@ -89,23 +103,21 @@ async function resolveEnvironment(
     }
   }
   const variables = new Map<string, string | null>([...found, ...own]);
-  const lastWith = (field: string, test: (written: unknown) => boolean) =>
-    project.documents.findLastIndex(({ root }) => test(Object(Object(root.services)[name])[field]));
-  const lastWithFiles = lastWith('env_file', Boolean);
+  const written = project.documents.map(({ root }) => Object(Object(root.services)[name]));
+  const lastWithFiles = written.findLastIndex((one) => one.env_file);
+  const setSince = new Set(written.slice(lastWithFiles).flatMap((one) => namesIn(one.environment)));
   for (const [key, value] of variables) {
     const place = own.has(key) ? ['services', name, 'environment', key] : keys;
     if (value === '' && variableOf(context.env, key)) noteDifference(project, place, differences.emptyVariable);
-    if (found.has(key) && found.get(key) !== value && lastWithFiles > Math.max(0, lastWith('environment', sets(key))))
+    if (found.has(key) && found.get(key) !== value && lastWithFiles > 0 && !setSince.has(key))
       noteDifference(project, keys, differences.environmentWins);
   }
   return variables;
 }
 
-/** Whether an `environment` as it is written, a list or a mapping, has a variable. */
-const sets = (key: string) => (written: unknown) =>
-  Array.isArray(written)
-    ? written.some((line) => `${line}=`.startsWith(`${key}=`))
-    : Object.hasOwn(Object(written), key);
+/** The variables of an `environment` as it is written, a list or a mapping. */
+const namesIn = (written: unknown): string[] =>
+  Array.isArray(written) ? written.map((line) => String(line).split('=', 1)[0]!) : Object.keys(Object(written));
 
 /** The labels of `label_file`, and those of `labels`, which win. The only variables in these files are their own labels; those of an earlier file come first. */
 async function resolveLabels(
@@ -134,6 +146,7 @@ async function withSeccompProfile(context: EnvFileContext, directory: string, op
   if (path === undefined) return option;
   const file = resolve(directory, path);
   const profile = await readReferencedFile(context, file);
+  context.budget?.meter('seccomp profiles', file)(1, profile.length);
   try {
     return `seccomp=${JSON.stringify(JSON.parse(profile.toString()))}`;
   } catch {

@@ -1,11 +1,11 @@
 import { resolve } from 'node:path';
 import type { ComposeDocument } from './document.js';
+import { depth_max, type Meter, measure } from './limits.js';
 import { extendService } from './merge.js';
 import { isRelativePath, resolveBindSource, resolveProjectPath } from './project.js';
 import { isRemoteContext } from './schema-build.js';
 import type { WrittenService } from './schema-service.js';
 import type { Folders } from './surroundings.js';
-import { withoutPart } from './tags.js';
 import { FieldError } from './validators.js';
 
 /** A compose file whose services can be extended. */
@@ -26,6 +26,7 @@ export async function resolveExtends(
   source: ServiceSource,
   name: string,
   open: OpenSource,
+  meter: Meter,
   chain: readonly string[] = [],
 ): Promise<WrittenService> {
   const { extends: extended, ...own } = source.read(name)!;
@@ -33,19 +34,18 @@ export async function resolveExtends(
   const keys = ['services', name, 'extends'];
   const link = `${source.document.file} ${name}`;
   if (chain.includes(link)) throw new FieldError(keys, `services.${name}.extends: the service extends itself`);
+  if (chain.length >= depth_max)
+    throw new FieldError(keys, `services.${name}.extends: the chain is too long: the maximum is ${depth_max} services`);
   const path = extended.file === undefined ? undefined : resolve(source.directory, extended.file);
   const other = path === undefined ? source : await open(path);
   if (other.read(extended.service) === undefined) {
     const where = path === undefined ? 'this file' : path;
     throw new FieldError(keys, `services.${name}.extends: there is no service ${extended.service} in ${where}`);
   }
-  const inherited = await resolveExtends(other, extended.service, open, [...chain, link]);
+  const inherited = await resolveExtends(other, extended.service, open, meter, [...chain, link]);
+  measure(inherited, meter);
   const base = other.directory === source.directory ? inherited : withAbsolutePaths(inherited, other);
-  const replaced = source.document.replaced.filter(([section, service]) => section === 'services' && service === name);
-  return extendService(
-    replaced.map((part) => part.slice(2)).reduce((service, part) => withoutPart(service, part), base),
-    own,
-  );
+  return extendService(base, own, source.document.replacedIn(name));
 }
 
 /** For a service of a file in another directory. */

@@ -1,11 +1,14 @@
 import { differences } from './differences.js';
 import { ComposeError } from './errors.js';
+import { size_max_bytes } from './limits.js';
 import { FieldError, InterpolatedText } from './validators.js';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 const name = /[_a-z][_a-z0-9]*/iy;
 const operator = /:?[-?+]/y;
+/** Variables within the defaults of variables. Each level reads its text again. */
+const nesting_max = 20;
 
 export interface Variables {
   /** The value of a variable; undefined when it is unset. */
@@ -54,7 +57,10 @@ class Template {
     readonly keys: readonly string[] | undefined,
   ) {}
 
-  replaced(text = this.text): string {
+  replaced(text = this.text, nesting = 0): string {
+    if (nesting > nesting_max)
+      throw this.#error(`variables are nested too deeply: the maximum is ${nesting_max} levels`);
+    const closingBrace = braceFinder(text);
     let result = '';
     let from = 0;
     for (let at = text.indexOf('$'); at >= 0; at = text.indexOf('$', from)) {
@@ -64,21 +70,23 @@ class Template {
         result += '$';
         from = at + 2;
       } else if (next === '{') {
-        const end = closingBrace(text, at + 1);
+        const end = closingBrace(at + 1);
         if (end < 0) throw this.#refusal();
-        result += this.#braced(text.slice(at + 2, end));
+        result += this.#braced(text.slice(at + 2, end), nesting + 1);
         from = end + 1;
       } else {
         const variable = match(name, text, at + 1);
         result += variable === '' ? '$' : (this.variables.lookUp(variable, this.keys ?? []) ?? this.#missing(variable));
         from = at + 1 + variable.length;
       }
+      if (result.length > size_max_bytes)
+        throw this.#error(`variables expand to more than ${size_max_bytes} characters, the maximum for a value`);
     }
     return result + text.slice(from);
   }
 
   /** What `${…}` stands for. */
-  #braced(inner: string): string {
+  #braced(inner: string, nesting: number): string {
     const variable = match(name, inner, 0);
     const mark = match(operator, inner, variable.length);
     if (variable === '' || variable.length + mark.length < (mark === '' ? inner.length : 0)) throw this.#refusal();
@@ -86,17 +94,22 @@ class Template {
     if (mark === '') return value ?? this.#missing(variable);
     const rest = inner.slice(variable.length + mark.length);
     const isSet = mark.startsWith(':') ? Boolean(value) : value !== undefined;
-    if (mark.endsWith('+')) return isSet ? this.replaced(rest) : '';
+    if (mark.endsWith('+')) return isSet ? this.replaced(rest, nesting) : '';
     if (mark.endsWith('?') && rest.includes('-'))
       this.variables.differs?.(differences.hyphenInMessage, this.keys ?? []);
     else if (rest.includes(isSet ? '}' : '$')) this.variables.differs?.(differences.nestedVariable, this.keys ?? []);
     if (isSet) return value!;
-    if (mark.endsWith('-')) return this.replaced(rest);
-    const reason = this.replaced(rest);
+    if (mark.endsWith('-')) return this.replaced(rest, nesting);
+    const reason = this.replaced(rest, nesting);
     const text = `required variable ${variable} is missing a value${reason === '' ? '' : `: ${reason}`}`;
-    if (this.keys === undefined) throw new ComposeError(`${text}; set it in the environment`);
-    const { remedy = 'set it in the environment or in .env' } = this.variables;
-    throw new FieldError(this.keys, `${this.keys.join('.')}: ${text}; ${remedy}`);
+    const usual = `set it in the environment${this.keys === undefined ? '' : ' or in .env'}`;
+    throw this.#error(`${text}; ${this.variables.remedy ?? usual}`);
+  }
+
+  #error(text: string): ComposeError {
+    return this.keys === undefined
+      ? new ComposeError(text)
+      : new FieldError(this.keys, `${this.keys.join('.')}: ${text}`);
   }
 
   #missing(variable: string): string {
@@ -119,15 +132,30 @@ function match(pattern: RegExp, text: string, at: number): string {
 }
 
 /**
- * The index of the matching closing brace. Compose does not count the character behind an opening one, so `{{` opens once. Where braces are unbalanced,
- * it is the last one of the line.
+ * Finds the index of the matching closing brace, or -1. Compose looks within the line, and does not count the character behind an opening brace, so `{{`
+ * opens once. Where braces are unbalanced, it is the last one of the line.
  */
-function closingBrace(text: string, open: number): number {
-  const [line = ''] = text.slice(open).split('\n', 1);
-  const matching = (within: string, braces: RegExp) => {
-    let depth = 0;
-    return [...within.matchAll(braces)].find(([brace]) => (brace === '}' ? --depth : ++depth) === 0)?.index;
+function braceFinder(text: string): (open: number) => number {
+  let withinLines: Map<number, number> | undefined;
+  let acrossLines: Map<number, number> | undefined;
+  return (open) => {
+    withinLines ??= pairBraces(text, /\{.?|[}\n]/g);
+    if (withinLines.has(open)) return withinLines.get(open)!;
+    acrossLines ??= pairBraces(text, /[{}]/g);
+    if (acrossLines.has(open)) return acrossLines.get(open)!;
+    const last = match(/[^\n]*/y, text, open).lastIndexOf('}');
+    return last < 0 ? last : open + last;
   };
-  const at = matching(line, /\{.?|\}/g) ?? matching(text.slice(open), /[{}]/g) ?? line.lastIndexOf('}');
-  return at < 0 ? at : open + at;
+}
+
+/** The index of each closing brace by that of its opening one. A line break among `tokens` forgets the open ones. */
+function pairBraces(text: string, tokens: RegExp): Map<number, number> {
+  const pairs = new Map<number, number>();
+  const open: number[] = [];
+  for (const { 0: token, index } of text.matchAll(tokens)) {
+    if (token === '\n') open.length = 0;
+    else if (token !== '}') open.push(index);
+    else if (open.length > 0) pairs.set(open.pop()!, index);
+  }
+  return pairs;
 }

@@ -12,6 +12,7 @@ import { ComposeError } from './errors.js';
 import { resolveExtends, type ServiceSource } from './extends.js';
 import { type Scope, withinScope } from './include.js';
 import { type Environment, interpolate, variableOf } from './interpolate.js';
+import { Budget, documents_max, measure } from './limits.js';
 import { mergeModels, withUniqueEntries } from './merge.js';
 import { Notes } from './notes.js';
 import { isOfProfiles, noteDifference, type Project, requestedProfiles } from './project.js';
@@ -77,7 +78,9 @@ export async function loadProject(
     name,
     version: versionOf(first.root.version),
     documents: loader.documents,
-    extensions: Object.assign({}, ...loader.documents.map(({ root }) => plainExtensions(root))),
+    extensions: Object.fromEntries(
+      loader.documents.flatMap(({ root }) => Object.entries(root)).filter(([key]) => key.startsWith('x-')),
+    ),
     notes: loader.notes,
     workingDirectory: loader.workingDirectory,
   };
@@ -106,6 +109,7 @@ export async function loadProject(
 
 class ProjectLoader implements ServiceFileContext {
   readonly notes = new Notes();
+  readonly budget = new Budget();
   workingDirectory: string | undefined;
   /** Those that were read, each behind those that it includes. */
   readonly documents: ComposeDocument[] = [];
@@ -113,8 +117,9 @@ class ProjectLoader implements ServiceFileContext {
   readonly #reformatted = new Set<string>();
   /** Unset variables, by file. */
   readonly #missing = new Map<string, Set<string>>();
-  /** Files that are extended, by path. */
-  readonly #opened = new Map<string, Promise<ComposeDocument[]>>();
+  /** By path: a file may be included or extended many times. */
+  readonly #parsed = new Map<string, ComposeDocument[]>();
+  #readings = 0;
 
   constructor(
     private readonly context: Surroundings,
@@ -139,7 +144,8 @@ class ProjectLoader implements ServiceFileContext {
     let model = modelOf({});
     for (const document of documents) {
       const read = await this.#read(document, scope, [...including, resolve(this.context.directory, document.file)]);
-      model = mergeModels(model, read, document.replaced, (text, keys) => {
+      const meter = this.budget.meter('merged files', document.file);
+      model = mergeModels(model, read, meter, document.replaced, (text, keys) => {
         if (including.length === 0) this.notes.add(text, keys, placeOf([document], keys));
       });
     }
@@ -148,14 +154,25 @@ class ProjectLoader implements ServiceFileContext {
 
   /** Several documents in a file count as several files. */
   async parse(files: readonly string[]): Promise<ComposeDocument[]> {
-    const documents: ComposeDocument[] = [];
+    const all: ComposeDocument[][] = [];
     for (const file of files) {
-      const content = await readComposeFile(this.context, file);
-      const parsed = ComposeDocument.parse(content, file === '-' ? 'standard input' : file);
-      for (const later of parsed.slice(1))
-        this.notes.add(differences.laterDocument, [], placeOf([later], Object.keys(later.root).slice(0, 1)));
-      documents.push(...parsed);
+      const documents = this.#parsed.get(file) ?? (await this.#parseFile(file));
+      this.#parsed.set(file, documents);
+      all.push(documents);
+      this.#readings += documents.length;
+      if (this.#readings > documents_max) {
+        const limit = `more than ${documents_max} YAML documents, the maximum; a file counts each time it is included`;
+        throw new ComposeError(`the project has ${limit} (${file})`);
+      }
     }
+    return all.flat();
+  }
+
+  async #parseFile(path: string): Promise<ComposeDocument[]> {
+    const content = await readComposeFile(this.context, path);
+    const documents = ComposeDocument.parse(content, path === '-' ? 'standard input' : path, this.budget);
+    for (const later of documents.slice(1))
+      this.notes.add(differences.laterDocument, [], placeOf([later], Object.keys(later.root).slice(0, 1)));
     for (const { file, unknownTags } of documents) {
       for (const { tag, line } of unknownTags)
         this.notes.add(`the tag ${tag} has no effect; put a value that begins with ! in quotes`, [], { file, line });
@@ -184,6 +201,8 @@ class ProjectLoader implements ServiceFileContext {
 
   async #read(document: ComposeDocument, scope: Scope, including: readonly string[]): Promise<Model> {
     const { environment } = scope;
+    const includes = this.budget.meter('includes', document.file);
+    if (this.documents.includes(document)) measure(document.root, includes);
     const read = withPlace(document, () =>
       composeFile(this.#interpolated(document, environment), this.#fieldPath(document)),
     );
@@ -192,15 +211,17 @@ class ProjectLoader implements ServiceFileContext {
     for (const entry of read.include ?? []) {
       const next = await this.#include(entry, scope, including).catch((thrown) => failAt(document, thrown));
       // Where included projects meet, the first one wins. Services keep their order.
-      const merged = mergeModels(next, included);
+      measure(next, includes);
+      const merged = mergeModels(next, included, includes);
       included = { ...merged, services: new Map([...included.services, ...merged.services]) };
     }
     this.documents.push(document);
-    const model = mergeModels(included, modelOf(read), document.replaced);
+    const model = mergeModels(included, modelOf(read), includes, document.replaced);
     const source: ServiceSource = { ...scope, document, read: (name) => model.services.get(name) };
     const services: Model['services'] = new Map();
+    const inherited = this.budget.meter('the services with extends', document.file);
     for (const name of model.services.keys()) {
-      const extended = resolveExtends(source, name, (path) => this.#open(path, environment));
+      const extended = resolveExtends(source, name, (path) => this.#open(path, environment), inherited);
       services.set(name, withUniqueEntries(await extended.catch((thrown) => failAt(document, thrown))));
     }
     return { ...model, services };
@@ -224,11 +245,12 @@ class ProjectLoader implements ServiceFileContext {
 
   /** Reads a file of which single services are extended: the others need not be valid. */
   async #open(path: string, environment: Environment): Promise<ServiceSource> {
-    const [document] = await this.#opened.getOrInsertComputed(path, () => this.parse([path]));
+    const [document] = this.#parsed.get(path) ?? (await this.parse([path]));
     if (document === undefined) throw new ComposeError(`top-level object must be a mapping (${path})`);
     const services = (document.root.services ?? {}) as Record<string, unknown>;
     const read = (name: string) => {
       if (!Object.hasOwn(services, name)) return undefined;
+      measure(services[name], this.budget.meter('the services with extends', path));
       const service = this.#replaceVariables(document, services[name] ?? {}, ['services', name], environment);
       return composeService(service, this.#fieldPath(document).child('services').child(name));
     };
@@ -244,6 +266,7 @@ class ProjectLoader implements ServiceFileContext {
       },
       note: (text, { keys }) => this.notes.add(text, keys, placeOf([document], keys)),
       located: ({ keys, message }) => errorAt([document], keys, message),
+      countPorts: this.budget.meter('port ranges'),
     };
     return new FieldPath(diagnostics);
   }
@@ -265,8 +288,10 @@ class ProjectLoader implements ServiceFileContext {
   ): unknown {
     if (this.skipInterpolation) return value;
     const note = (text: string, at: readonly string[]) => this.notes.add(text, at, placeOf([document], at));
+    const meter = this.budget.meter('variables', document.file);
     const lookUp = (name: string, at: readonly string[]) => {
       const found = variableOf(environment, name);
+      meter(1, found?.length);
       if (name === 'COMPOSE_PROJECT_NAME' && (this.env[name] ?? found) !== found) note(differences.projectName, at);
       if (name === 'PWD' && at[2] === 'volumes') this.workingDirectory = found;
       return found;
@@ -295,7 +320,3 @@ export const normalizedName = (name: string) =>
     .toLowerCase()
     .replace(/[^a-z0-9_-]/g, '')
     .replace(/^[_-]+/, '');
-
-function plainExtensions(root: object): Record<string, unknown> {
-  return Object.fromEntries(Object.entries(root).filter(([key]) => key.startsWith('x-')));
-}

@@ -1,10 +1,10 @@
 import { posix } from 'node:path';
-import { isDeepStrictEqual } from 'node:util';
+import { inspect, isDeepStrictEqual } from 'node:util';
 import type { PortConfig } from '../model/api-types.js';
 import { differences } from './differences.js';
+import type { Meter } from './limits.js';
 import type { Model } from './schema.js';
 import type { ComposeFileReference, WrittenService } from './schema-service.js';
-import { withoutPart } from './tags.js';
 import { isMapping } from './validators.js';
 
 // Compose's rules for a later file, which are also those of `extends` and `include`: mappings are merged, lists are joined, other values are replaced.
@@ -44,15 +44,34 @@ const sources = ['file', 'content', 'environment'];
 export function mergeModels(
   earlier: Model,
   over: Model,
+  meter: Meter,
   without: readonly (readonly string[])[] = [],
   onDifference: OnMergeDifference = () => {},
 ): Model {
-  return new Merger(onDifference).merge(without.reduce(withoutPart, earlier), over, []) as Model;
+  return new Merger(meter, onDifference).merge(withoutParts(earlier, without, meter), over, []) as Model;
 }
 
-/** A service that `extends` another one. */
-export function extendService(base: WrittenService, own: WrittenService): WrittenService {
-  return new Merger(() => {}).merge(base, own, ['services', '']) as WrittenService;
+/** A service that `extends` another one, of which the parts at `without` do not count. */
+export function extendService(
+  base: WrittenService,
+  own: WrittenService,
+  without: readonly (readonly string[])[] = [],
+): WrittenService {
+  const unmetered = () => {}; // the caller counts the result
+  return new Merger(unmetered).merge(withoutParts(base, without, unmetered), own, ['services', '']) as WrittenService;
+}
+
+/** A copy without the parts at `paths`. */
+function withoutParts(value: unknown, paths: readonly (readonly string[])[], meter: Meter): unknown {
+  if (paths.length === 0 || !(value instanceof Map || isMapping(value))) return value;
+  const parts = new Map(value instanceof Map ? value : Object.entries(value));
+  meter(parts.size);
+  for (const [key, within] of Map.groupBy(paths, ([first]) => first)) {
+    const below = within.map((path) => path.slice(1));
+    if (below.some((path) => path.length === 0)) parts.delete(key);
+    else if (parts.has(key)) parts.set(key, withoutParts(parts.get(key), below, meter));
+  }
+  return value instanceof Map ? parts : Object.fromEntries(parts);
 }
 
 /** Within one file, too, the later of two entries with one key counts. */
@@ -70,7 +89,10 @@ function uniqueBy(entries: readonly unknown[], keyOf: (entry: never) => unknown)
 }
 
 class Merger {
-  constructor(private readonly onDifference: OnMergeDifference) {}
+  constructor(
+    private readonly meter: Meter,
+    private readonly onDifference: OnMergeDifference = () => {},
+  ) {}
 
   merge(base: unknown, over: unknown, keys: readonly string[]): unknown {
     if (over === undefined) return base;
@@ -78,6 +100,7 @@ class Merger {
     const [section, , ...below] = keys;
     const field = section === 'services' ? below.join('.') : '';
     if (base instanceof Map && over instanceof Map) {
+      this.meter(base.size + over.size);
       const merged = new Map(base);
       for (const [name, value] of over) merged.set(name, this.merge(base.get(name), value, [...keys, name]));
       return merged;
@@ -99,6 +122,7 @@ class Merger {
       if (over.driver === '') this.onDifference(differences.emptyOverrides, [...keys, 'driver']);
       return over;
     }
+    this.meter(Object.keys(base).length);
     const isService = keys.length === 2 && keys[0] === 'services';
     const isDeclaration = keys.length === 2 && !isService;
     const hasSource = isDeclaration && sources.some((source) => source in over);
@@ -113,19 +137,21 @@ class Merger {
   }
 
   #lists(base: unknown[], over: unknown[], keys: readonly string[], field: string): unknown[] {
+    this.meter(base.length);
     if (keys[0] === 'networks') {
       // The address pools of the later file, each with what the earlier one says about its subnet.
-      const earlier = (pool: Fields) => (base as Fields[]).find(({ subnet }) => subnet === pool.subnet);
-      return (over as Fields[]).map((pool, at) => this.merge(earlier(pool), pool, [...keys, String(at)]));
+      const earlier = Map.groupBy(base as Fields[], ({ subnet }) => subnet);
+      return (over as Fields[]).map((pool, at) =>
+        this.merge(earlier.get(pool.subnet)?.[0], pool, [...keys, String(at)]),
+      );
     }
     const merged = Object.hasOwn(entryKeys, field)
       ? uniqueBy([...base, ...over], entryKeys[field]!)
-      : [...base, ...over.filter((one) => !base.some((each) => isDeepStrictEqual(each, one)))];
+      : [...base, ...over.filter(lacks(base))];
     const rule = stackRules.find(({ fields }) => fields.test(field));
     if (rule !== undefined && over.length > 0) {
       const later = new Set(over.map((entry) => rule.keyOf(entry as never)));
       const ofStack = [...base.filter((entry) => !later.has(rule.keyOf(entry as never))), ...over];
-      const lacks = (list: unknown[]) => (one: unknown) => !list.some((each) => isDeepStrictEqual(each, one));
       if (merged.some(lacks(ofStack)) || ofStack.some(lacks(merged))) this.onDifference(rule.text, keys);
     }
     return merged;
@@ -142,6 +168,13 @@ const stackRules: readonly { fields: RegExp; keyOf: (entry: never) => unknown; t
   { fields: /^ports$/, keyOf: ({ PublishedPort = 0 }: PortConfig) => PublishedPort, text: differences.portsAdded },
   { fields: /^networks\..*\.aliases$/, keyOf: () => '', text: differences.aliasesAdded },
 ];
+
+/** A test for whether no entry of the list is deeply equal to a value. */
+function lacks(list: readonly unknown[]): (value: unknown) => boolean {
+  const whole = { sorted: true, depth: null, maxArrayLength: null, maxStringLength: null };
+  const texts = new Set(list.map((entry) => inspect(entry, whole)));
+  return (value) => !texts.has(inspect(value, whole));
+}
 
 type Fields = Record<string, unknown>;
 

@@ -8,18 +8,18 @@ interface Note extends Place {
 
 /** What a cluster does differently from the compose file. Each difference is printed once, with all its places. */
 export class Notes {
-  readonly #notes = new Map<string, Note[]>();
+  /** By text and place. */
+  readonly #notes = new Map<string, Map<string, Note>>();
 
   add(text: string, keys: readonly string[], { file, line }: Place): void {
-    const known = this.#notes.getOrInsert(text, []);
-    if (!known.some((note) => file === note.file && line === note.line)) known.push({ keys, file, line });
+    this.#notes.getOrInsert(text, new Map()).getOrInsert(`${line} ${file}`, { keys, file, line });
   }
 
   /** Leaves out what is about services that are not in `services`: those of a profile that is not enabled. */
   print(context: Pick<Surroundings, 'err'>, services: ReadonlyMap<string, unknown>): void {
     const isShown = ({ keys: [section, name = ''] }: Note) => section !== 'services' || services.has(name);
     for (const [text, all] of this.#notes) {
-      const places = placesOf(all.filter(isShown));
+      const places = placesOf([...all.values()].filter(isShown));
       if (places !== '') context.err.write(`${places}: ${text}\n`);
     }
     this.#notes.clear();

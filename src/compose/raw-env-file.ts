@@ -12,6 +12,7 @@ export async function readEnvFile(
   try {
     content = await context.readFile(path);
   } catch (thrown) {
+    if (thrown instanceof ComposeError) throw thrown;
     if (!isRequired && (thrown as NodeJS.ErrnoException).code === 'ENOENT') return [];
     throw new ComposeError(fileErrorMessage(path, thrown));
   }

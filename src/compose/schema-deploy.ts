@@ -19,7 +19,7 @@ import {
 export const duration = transform(string, (text) => {
   const inHours = (_: string, amount: string, unit: string) => `${Number(amount) * (unit === 'w' ? 168 : 24)}h`;
   try {
-    return parseDuration(text.replace(/(\d+\.?\d*|\.\d+)([dw])/g, inHours));
+    return parseDuration(text.replace(/(?<!\d)(\d+(?:\.\d*)?|\.\d+)([dw])/g, inHours));
   } catch {
     return parseDuration(text); // for an error with the text of the file
   }

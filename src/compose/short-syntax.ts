@@ -26,12 +26,14 @@ import {
 // Ports and mounts, each in short and long syntax.
 
 /** Parses short port syntax: `80:8000`, `7000-7002:7100-7102/udp`, `8000-8002:80`, `127.0.0.1:5432:5432`. */
-function shortPorts(line: string): PortConfig[] {
+function shortPorts(line: string, { diagnostics }: FieldPath): PortConfig[] {
   const match = /^(?:(?:(.*):)?([\d-]*):)?(\d[\d-]*)(?:\/([a-z]*))?$/i.exec(line);
   if (match === null) throw new ComposeError("Does not match format 'ports'");
   const [, address = '', published = '', target = '', protocol = ''] = match;
   const host = address.includes(':') && !address.startsWith('[') ? `[${address}]` : address;
-  return parsePublish(`${host === '' ? '' : `${host}:`}${published}:${target}/${protocol || 'tcp'}`);
+  const parsed = parsePublish(`${host === '' ? '' : `${host}:`}${published}:${target}/${protocol || 'tcp'}`);
+  diagnostics.countPorts?.(parsed.length);
+  return parsed;
 }
 
 const longPort: Validator<PortConfig[]> = (value, fieldPath) => {
@@ -172,6 +174,7 @@ export const tmpfsMounts: Validator<ComposeMount[]> = transform(stringOrList, (l
   lines.map((line): ComposeMount => {
     const colon = line.indexOf(':');
     const mount: ComposeMount = { type: 'tmpfs', target: colon < 0 ? line : line.slice(0, colon) };
+    const options: string[] = [];
     for (const option of colon < 0 ? [] : line.slice(colon + 1).split(',')) {
       const [name = '', value = ''] = option.split('=');
       if (name === 'size' && !value.endsWith('%')) mount.tmpfs = { ...mount.tmpfs, size: parseBytes(value) };
@@ -179,8 +182,8 @@ export const tmpfsMounts: Validator<ComposeMount[]> = transform(stringOrList, (l
         mount.tmpfs = { ...mount.tmpfs, mode: Number.parseInt(value, 8) };
       else if (name === 'ro') mount.read_only = true;
       else if (name === 'rw') delete mount.read_only;
-      else if (name !== '') mount.tmpfs = { ...mount.tmpfs, options: [...(mount.tmpfs?.options ?? []), option] };
+      else if (name !== '') options.push(option);
     }
-    return mount;
+    return options.length > 0 ? { ...mount, tmpfs: { ...mount.tmpfs, options } } : mount;
   }),
 );

@@ -16,6 +16,8 @@ export interface Diagnostics {
   note(text: string, fieldPath: FieldPath): void;
   /** Adds file and line to an error. */
   located(error: FieldError): ComposeError;
+  /** Counts the ports that a range stands for, and throws past the project's limit. */
+  countPorts?(count: number): void;
 }
 
 /** The path of a field in a compose file, for messages. */
@@ -46,15 +48,15 @@ export class FieldError extends ComposeError {
 
 /** Stands for a value that Compose accepts and a cluster cannot do. It counts only if no later file removes it, and its service is deployed. */
 export class RefusedValue {
-  readonly error: ComposeError;
+  readonly #error: () => ComposeError;
 
   constructor(error: FieldError, { diagnostics }: FieldPath) {
-    this.error = diagnostics.located(error);
+    this.#error = () => diagnostics.located(error);
   }
 
   /** Throws the first one in a service or its sections. */
   static throwAny(value: unknown): void {
-    if (value instanceof RefusedValue) throw value.error;
+    if (value instanceof RefusedValue) throw value.#error();
     if (isMapping(value)) for (const part of Object.values(value)) RefusedValue.throwAny(part);
   }
 }

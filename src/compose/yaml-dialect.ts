@@ -1,24 +1,30 @@
-import { CST, type Document, isAlias, isScalar, Lexer, Scalar, visit } from 'yaml';
+import { CST, Lexer } from 'yaml';
+import { size_max_bytes } from './limits.js';
 
 // Compose's YAML parser accepts more than YAML 1.2 does, and people's files rely on it.
 
 const quoted = String.raw`"(?:\\[\s\S]|[^"\\])*"|'(?:''|[^'])*'`;
 /** Within brackets: a text in quotes where a value begins, a comment, a bracket, or a dash that is a whole value. */
-const flowToken = new RegExp(String.raw`(?<![^\s[{,:])(?:${quoted})|(?<!\S)#.*|[[\]{}]|(?<=[[,]\s*)-(?=\s*[,\]])`, 'g');
+const flowToken = new RegExp(
+  String.raw`(?<![^\s[{,:])(?:${quoted})|(?<!\S)#.*|[[\]{}]|-(?<=[[,]\s*-)(?=\s*[,\]])`,
+  'g',
+);
 const quotedToken = new RegExp(quoted, 'y');
 const marks: readonly string[] = [CST.DOCUMENT, CST.FLOW_END, CST.SCALAR];
-/** Each one reads the file again. */
-const repairs_max = 200;
+/** Each repair reads the file again up to its place: this is enough for 200 of them in 80 KB. */
+const reread_max_characters = 2 * size_max_bytes;
 
 /** Rewrites to YAML 1.2, with the same line numbers: indents the further lines of texts in quotes and of brackets, quotes a dash in brackets, and unescapes `\'`. */
 export function toStandardYAML(text: string): string {
   let result = text;
-  for (let [from, repairs] = [0, 0]; repairs < repairs_max; repairs++) {
+  for (let [from, reread] = [0, 0]; reread < reread_max_characters; reread += from) {
     const start = firstIrregular(result, from);
     const end = start === undefined ? undefined : endOf(result, start);
     if (start === undefined || end === undefined) break;
     const indentation = ' '.repeat(indentationAt(result, start) + 1);
-    const repaired = result.slice(start, end).replace(flowToken, standardToken).replaceAll('\n', `\n${indentation}`);
+    const lines = result.slice(start, end).replace(flowToken, standardToken).split('\n');
+    if (result.length + (lines.length - 1) * indentation.length > size_max_bytes) break;
+    const repaired = lines.join(`\n${indentation}`);
     result = result.slice(0, start) + repaired + result.slice(end);
     from = start + repaired.length;
   }
@@ -28,21 +34,6 @@ export function toStandardYAML(text: string): string {
 function standardToken(token: string): string {
   if (token === '-') return '"-"';
   return token[0] === '"' ? token.replace(/\\(.)/gs, (all, one) => (one === "'" ? one : all)) : token;
-}
-
-/** Accepts keys that are no plain texts, if all of them stand for one: aliases, and `!!merge <<`, as yq writes it. */
-export function acceptKeys(document: Document): void {
-  if (!document.errors.some(({ code }) => code === 'NON_STRING_KEY')) return;
-  let areTexts = true;
-  visit(document, {
-    Pair(_, pair) {
-      const key = isAlias(pair.key) ? pair.key.resolve(document) : pair.key;
-      if (!isScalar(key)) areTexts = false;
-      else if (key !== pair.key)
-        pair.key = Object.assign(new Scalar(key.source), { source: key.source, range: (pair.key as Scalar).range });
-    },
-  });
-  if (areTexts) document.errors = document.errors.filter(({ code }) => code !== 'NON_STRING_KEY');
 }
 
 /** Deeper than every block that contains the place. */

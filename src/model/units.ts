@@ -24,7 +24,7 @@ export function parseDuration(text: string): number {
   if (rest === '') throw invalid();
   let total_ns = 0;
   while (rest !== '') {
-    const part = /^(\d+\.?\d*|\.\d+)(ns|us|\u00b5s|\u03bcs|ms|s|m|h)/.exec(rest);
+    const part = /^(\d+(?:\.\d*)?|\.\d+)(ns|us|\u00b5s|\u03bcs|ms|s|m|h)/.exec(rest);
     if (part === null) throw invalid();
     total_ns += Number(part[1]) * durationUnits_ns[part[2]!]!;
     rest = rest.slice(part[0].length);
@@ -78,7 +78,7 @@ function trimmed(value: number): string {
 
 /** Parses a number of CPUs such as `0.5` or `1/4` to billionths. */
 export function parseCpus(text: string): number {
-  const parts = /^([-+]?(?:\d+\.?\d*|\.\d+)(?:[eE][-+]?\d+)?)(?:\/(\d+))?$/.exec(text);
+  const parts = /^([-+]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][-+]?\d+)?)(?:\/(\d+))?$/.exec(text);
   if (parts === null || parts[2] === '0')
     throw new Error(`failed to parse ${text} as a rational number: use a number of CPUs, such as 0.5`);
   const nano = (Number(parts[1]) * 1e9) / Number(parts[2] ?? 1);

@@ -5,6 +5,9 @@ import { noteDifference, type Project } from '../project.js';
 import type { ComposeService, Dependency } from '../schema-service.js';
 import { namespaceServices } from './shared-namespaces.js';
 
+/** Well within the stack. */
+const chain_max = 1000;
+
 const conditionNames: Readonly<Record<Dependency['condition'], DependencyCondition>> = {
   service_started: 'started',
   service_healthy: 'healthy',
@@ -31,49 +34,32 @@ export function convertDependencies(
   return found;
 }
 
-/** Whether another service waits for this one to complete: then it is a job. */
-export function mustComplete({ services }: Project, name: string): boolean {
-  return [...services.values()].some(
-    ({ depends_on: dependsOn }) => dependsOn?.get(name)?.condition === 'service_completed_successfully',
-  );
-}
-
 /** The keys of the services that must have started before this one. */
 const predecessors = (project: Project, service: ComposeService): string[] => [
   ...(service.depends_on?.keys() ?? []),
   ...namespaceServices(project, service),
 ];
 
-/** The services with each one after those that it depends on. Those in a circle keep their order. */
+/** The services with each one after those that it depends on. Throws for services that wait for each other: none of them could start. */
 export function inOrderOfStart(project: Project): [string, ComposeService][] {
-  const { services } = project;
+  const { services, documents } = project;
   const ordered = new Map<string, ComposeService>();
-  const visited = new Set<string>();
+  const chain = new Set<string>();
   const visit = (name: string) => {
     const service = services.get(name);
-    if (service === undefined || visited.has(name)) return;
-    visited.add(name);
+    if (service === undefined || ordered.has(name)) return;
+    const refuse = (what: string) => errorAt(documents, ['services', [...chain].at(-1)!, 'depends_on'], what);
+    if (chain.has(name)) {
+      const circle = [...[...chain].slice([...chain].indexOf(name)), name].join(' → ');
+      throw refuse(`services wait for each other, so none of them could start: ${circle}`);
+    }
+    if (chain.size >= chain_max)
+      throw refuse(`the chain of dependencies is too long: the maximum is ${chain_max} services`);
+    chain.add(name);
     for (const key of predecessors(project, service)) visit(key);
+    chain.delete(name);
     ordered.set(name, service);
   };
   for (const name of services.keys()) visit(name);
   return [...ordered];
-}
-
-/** Throws for services that wait for each other: none of them could start. */
-export function checkDependencyCircles(project: Project): void {
-  const { services, documents } = project;
-  const done = new Set<string>();
-  const visit = (name: string, chain: readonly string[]): void => {
-    if (chain.includes(name)) {
-      const circle = [...chain.slice(chain.indexOf(name)), name].join(' → ');
-      const keys = ['services', chain.at(-1)!, 'depends_on'];
-      throw errorAt(documents, keys, `services wait for each other, so none of them could start: ${circle}`);
-    }
-    const service = services.get(name);
-    if (service === undefined || done.has(name)) return;
-    for (const key of predecessors(project, service)) visit(key, [...chain, name]);
-    done.add(name);
-  };
-  for (const name of services.keys()) visit(name, []);
 }

@@ -38,6 +38,7 @@ export async function convertFiles(
   kind: FileKind,
 ): Promise<[string, FileSpec][]> {
   const found: [string, FileSpec][] = [];
+  const used = usedKeys(project, kind);
   for (const [key, declared] of project[`${kind}s`]) {
     if (isExternal(declared)) continue;
     const { driver, driver_opts, template_driver } = declared;
@@ -47,7 +48,7 @@ export async function convertFiles(
     } else {
       const content = await readStorableContent(context, project, kind, key).catch((thrown) => {
         // Compose does not look at what no service uses, such as the secrets of other profiles.
-        if (!(thrown instanceof ComposeError) || isUsed(project, kind, key)) throw thrown;
+        if (!(thrown instanceof ComposeError) || used.has(key)) throw thrown;
         noteDifference(
           project,
           [`${kind}s`, key],
@@ -75,10 +76,9 @@ async function readStorableContent(
   throw errorAt(project.documents, [`${kind}s`, key], `${kind}s.${key} ${text}`);
 }
 
-function isUsed({ services }: Project, kind: FileKind, key: string): boolean {
-  return [...services.values()].some(
-    (service) => service[`${kind}s`]?.some(({ source }) => source === key) || service.credential_spec?.config === key,
-  );
+function usedKeys({ services }: Project, kind: FileKind): Set<string | undefined> {
+  const keysOf = (service: ComposeService) => (service[`${kind}s`] ?? []).map(({ source }) => source);
+  return new Set(services.values().flatMap((service) => [...keysOf(service), service.credential_spec?.config]));
 }
 
 /** The content is in a file, in the compose file, or in a variable. */

@@ -5,6 +5,7 @@ import { isExternal, objectName, stackLabels } from '../names.js';
 import { noteDifference, type Project } from '../project.js';
 import type { ComposeNetwork } from '../schema.js';
 import type { ComposeNetworkAttachment, ComposeService } from '../schema-service.js';
+import { referencesOf } from './references.js';
 import { sharesNetwork } from './shared-namespaces.js';
 
 /** Body of POST /networks/create. */
@@ -139,16 +140,12 @@ function createNetworkRequest(Name: string, stack: string, network: ComposeNetwo
  * Other names by which the containers of one machine find a service: `container_name`, and the aliases that the `links` of others give it.
  * A name that is another service's stays with that one.
  */
-function furtherAliases(
-  { services }: Project,
-  name: string,
-  { container_name: containerName }: ComposeService,
-): string[] {
-  const linked = [...services.values()].flatMap(({ links = [] }) =>
-    links.map((link) => link.split(':')).flatMap(([target, alias]) => (target === name && alias ? [alias] : [])),
-  );
+function furtherAliases(project: Project, name: string, { container_name: containerName }: ComposeService): string[] {
+  const linked = referencesOf(project).linkAliases.get(name) ?? [];
   // Sorted: the order of the services in the file means nothing.
-  return [...(containerName ? [containerName] : []), ...linked.sort()].filter((alias) => !services.has(alias));
+  return [...(containerName ? [containerName] : []), ...linked.toSorted()].filter(
+    (alias) => !project.services.has(alias),
+  );
 }
 
 /** The service's networks sorted by name. On each of them the service's key is an alias. */

@@ -5,7 +5,7 @@ import type { Project } from '../project.js';
 import type { ComposeService } from '../schema-service.js';
 import type { Surroundings } from '../surroundings.js';
 import { checkFile, checkNetwork, checkService, checkServiceNames } from './check.js';
-import { checkDependencyCircles, inOrderOfStart } from './dependencies.js';
+import { inOrderOfStart } from './dependencies.js';
 import { addFileReferences, convertFiles, type FileKind, type FileSpec } from './files.js';
 import { convertNetworks, type NetworkRequest } from './networks.js';
 import { isPreStartJob } from './pre-start.js';
@@ -37,7 +37,7 @@ export async function planStack(
     }
   }
   checkServiceNames(stack, project);
-  checkDependencyCircles(project);
+  const ordered = inOrderOfStart(project);
   const specs = new Map<string, ServiceSpec>();
   // The jobs of `pre_start` come last: they have no lines of their own, and a mistake is reported for their service.
   const isJob = (name: string) => Number(isPreStartJob(project, name));
@@ -50,12 +50,10 @@ export async function planStack(
     container.Image = normaliseImageName(container.Image ?? '');
     specs.set(name, spec);
   }
-  const services = inOrderOfStart(project).map((entry): StackPlan['services'][number] => [specs.get(entry[0])!, entry]);
+  const services = ordered.map((entry): StackPlan['services'][number] => [specs.get(entry[0])!, entry]);
   const networks = convertNetworks(stack, project);
-  for (const request of networks.own) {
-    const declared = [...project.networks].find(([key, network]) => objectName(stack, key, network) === request.Name);
-    checkNetwork(project, declared?.[0] ?? 'default', request);
-  }
+  const declared = Map.groupBy(project.networks, ([key, network]) => objectName(stack, key, network));
+  for (const request of networks.own) checkNetwork(project, declared.get(request.Name)?.[0]?.[0] ?? 'default', request);
   return { project, files, services, networks };
 }
 

@@ -2,6 +2,7 @@ import { isExternal } from '../names.js';
 import { noteDifference, type Project } from '../project.js';
 import type { ComposeService } from '../schema-service.js';
 import { hasMountOptions } from './mounts.js';
+import { referencesOf } from './references.js';
 
 /** Less than a page of memory: nobody means that many bytes. */
 const plausibleSize_bytes = 4096;
@@ -26,7 +27,7 @@ export function noteRemarks(project: Project, name: string, service: ComposeServ
       'volumes',
       'each node mounts its own copy of an image; add the digest (NAME@sha256:…) to mount the same image on all nodes',
     );
-  if (!(service.external_links ?? []).every((link) => canReach(project, service, link)))
+  if (!reachesLinks(project, service))
     note('external_links', 'external_links finds only what is on a network of the service; add the external network');
   if (service.network_mode === 'host' && service.ports?.length)
     note('ports', 'ports have no effect with network_mode: host: the program listens directly on its node');
@@ -47,10 +48,11 @@ export function noteRemarks(project: Project, name: string, service: ComposeServ
   }
 }
 
-/** Whether what a link names can be on a network of the service. */
-function canReach({ services, networks }: Project, service: ComposeService, link: string): boolean {
-  const [target] = link.split(':');
-  if ([...services].some(([key, { container_name: name }]) => target === key || target === name)) return true;
+/** Whether all that `external_links` name can be on a network of the service. */
+function reachesLinks(project: Project, service: ComposeService): boolean {
+  const { services, networks } = project;
+  const targets = (service.external_links ?? []).map((link) => link.split(':', 1)[0]!);
+  if (targets.every((target) => services.has(target) || referencesOf(project).containerNames.has(target))) return true;
   const keys = service.networks?.size ? [...service.networks.keys()] : ['default'];
   return keys.map((key) => networks.get(key) ?? {}).some((network) => isExternal(network) || network.attachable);
 }

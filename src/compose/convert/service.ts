@@ -14,12 +14,13 @@ import { builtImageName, stackLabels } from '../names.js';
 import type { Project } from '../project.js';
 import type { ComposeService } from '../schema-service.js';
 import { convertContainer } from './container.js';
-import { convertDependencies, mustComplete } from './dependencies.js';
+import { convertDependencies } from './dependencies.js';
 import { convertExpose } from './expose.js';
 import { convertMounts } from './mounts.js';
 import { convertAttachments } from './networks.js';
 import { convertOptions } from './options.js';
 import { withAbsoluteDirectories } from './project-paths.js';
+import { referencesOf } from './references.js';
 
 type Deploy = NonNullable<ComposeService['deploy']>;
 /** The error for a service; `keys` lead to its line. */
@@ -35,7 +36,7 @@ export function convertService(
   [name, service]: readonly [string, ComposeService],
 ): ServiceSpec {
   const image = imageNameOf(stack, project, name, service);
-  const becomesJob = mustComplete(project, name) && !service.deploy?.mode?.endsWith('-job');
+  const becomesJob = referencesOf(project).awaited.has(name) && !service.deploy?.mode?.endsWith('-job');
   const deploy: Deploy = becomesJob ? withJobMode(service) : (service.deploy ?? {});
   const refuse: Refuse = (what, ...keys) =>
     errorAt(project.documents, ['services', name, ...keys], `service ${name}: ${what}`);

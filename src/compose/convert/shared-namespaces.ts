@@ -2,6 +2,7 @@ import { stackServiceName } from '../../model/service/stack-service-name.js';
 import { errorIn } from '../document.js';
 import type { Project } from '../project.js';
 import type { ComposeService } from '../schema-service.js';
+import { referencesOf } from './references.js';
 
 // `network_mode`, `ipc` and `pid` may name another service of the file, as `service:KEY` or by its container's name. Its tasks then share that namespace.
 // With `volumes_from` they share its volumes.
@@ -22,9 +23,9 @@ function sharedMode(service: ComposeService, key: ModeKey): RegExpExecArray | nu
 export const sharesNetwork = (service: ComposeService): boolean => sharedMode(service, 'network_mode') !== null;
 
 /** The key of the service that the mode means; undefined if the file has none. */
-function serviceBehind({ services }: Project, [, kind, name = '']: RegExpExecArray): string | undefined {
-  if (kind === 'service') return services.has(name) ? name : undefined;
-  return [...services].find(([, { container_name: containerName }]) => containerName === name)?.[0];
+function serviceBehind(project: Project, [, kind, name = '']: RegExpExecArray): string | undefined {
+  if (kind === 'service') return project.services.has(name) ? name : undefined;
+  return referencesOf(project).containerNames.get(name);
 }
 
 /** The keys of the services whose namespaces a service shares. */

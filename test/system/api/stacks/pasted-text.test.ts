@@ -108,7 +108,7 @@ describe('POST /shoal/stacks/{name}/compose', () => {
 
   const lines = (count: number, line: (at: number) => string) => Array.from({ length: count }, (_, at) => line(at + 1));
   const aliases = lines(30, (at) => `x-${at}: &a${at} [*a${at - 1}, *a${at - 1}]`).join('\n');
-  const doubled = lines(28, (at) => `A${at}=$A${at - 1}$A${at - 1}`).join('\n');
+  const doubled = (count: number) => lines(count, (at) => `A${at}=$A${at - 1}$A${at - 1}`).join('\n');
   const hostile: [string, object, RegExp][] = [
     ['no text', { Compose: ['a'] }, /Compose.*must be a string/],
     ['too much text', { Compose: `#${'a'.repeat(600_000)}` }, /above the limit of 524288/],
@@ -120,7 +120,16 @@ describe('POST /shoal/stacks/{name}/compose', () => {
     ],
     ['ports that expand', { Compose: fileWith('ports: ["1-15000:1-15000"]') }, /expands to \d+ bytes/],
     ['depth', { Compose: `a: ${'['.repeat(20_000)}${']'.repeat(20_000)}` }, /nested too deeply/],
-    ['variables that expand', { Compose: fileWith('user: $A28'), Variables: `A0=a\n${doubled}` }, /MiB of memory/],
+    [
+      'variables that expand',
+      { Compose: fileWith('user: $A28'), Variables: `A0=a\n${doubled(28)}` },
+      /variables expand to/,
+    ],
+    [
+      'what needs too much memory',
+      { Compose: fileWith(`environment: [${lines(28, (at) => `B${at}=b$A21`)}]`), Variables: `A0=€\n${doubled(21)}` },
+      /MiB of memory/,
+    ],
   ];
   for (const [what, body, message] of hostile) {
     it(`refuses ${what}`, async () => {
