@@ -6075,10 +6075,10 @@ components:
           description: at first true
         Credentials:
           type: string
-          description: "TOKEN, USER:TOKEN or a private SSH key; empty: none"
+          description: "TOKEN, USER:TOKEN or a private SSH key; empty: none. GitLab's signing token (whsec_…) replaces only the webhook's secret"
         Variables:
           type: string
-          description: in .env format
+          description: "in .env format; a line `# shoal env file: PATH` begins another file"
         RegistryLogins:
           type: string
           description: JSON, as `auths` in Docker's config.json

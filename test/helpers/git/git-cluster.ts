@@ -49,8 +49,8 @@ export class GitCluster extends StackCluster {
   }
 
   /** The server reads it in place, so a commit is a push. */
-  newRepository(name: string): WorkTree {
-    return new WorkTree(join(this.api.folder, 'served', name));
+  newRepository(name: string, hash?: string): WorkTree {
+    return new WorkTree(join(this.api.folder, 'served', name), hash);
   }
 
   async step(): Promise<void> {

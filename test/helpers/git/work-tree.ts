@@ -18,9 +18,12 @@ const env = {
 
 /** A developer's clone, on the branch main. */
 export class WorkTree {
-  constructor(readonly directory: string) {
+  constructor(
+    readonly directory: string,
+    hash = 'sha1',
+  ) {
     mkdirSync(directory, { recursive: true });
-    this.git('init', '--quiet', '--initial-branch=main');
+    this.git('init', '--quiet', '--initial-branch=main', `--object-format=${hash}`);
   }
 
   git(...args: string[]): string {

@@ -6,8 +6,6 @@ import { isClearTextURL, usesSSH } from '../location.js';
 const privateKeyForm = /-----BEGIN [A-Z ]*PRIVATE KEY-----([\s\S]+?)-----END [A-Z ]*PRIVATE KEY-----/;
 const keyType = 'ssh-ed25519';
 const openSSHMagic = 'openssh-key-v1\0';
-/** GitHub's apps need this name. Other servers take any name beside a token. */
-const tokenUser = 'x-access-token';
 
 const refusal = (problem: string) => new ShoalError('invalid-argument', problem);
 
@@ -29,8 +27,21 @@ export function readGitCredentials(url: string, text: string, user: string): Pic
   if (key !== undefined) throw refusal('a private key needs an SSH URL, such as git@HOST:PATH');
   if (/\p{Cc}/u.test(given)) throw refusal('the credentials must be one line: TOKEN, or USER:TOKEN');
   if (isClearTextURL(url)) throw refusal('credentials are sent only over HTTPS or SSH');
-  return { Login: given.includes(':') ? given : `${user || tokenUser}:${given}`, SSHKey: '' };
+  return { Login: given.includes(':') ? given : `${userOfToken(url, given, user)}:${given}`, SSHKey: '' };
 }
+
+/** Bitbucket and GitHub's apps need these names. Other servers take any name beside a token. */
+function userOfToken(url: string, token: string, user: string): string {
+  // An access token of Bitbucket belongs to no user, although its clone URLs name one. An API token does.
+  if (token.startsWith('ATCTT')) return 'x-token-auth';
+  if (user !== '') return user;
+  if (token.startsWith('ATATT')) return 'x-bitbucket-api-token-auth';
+  return new URL(url).hostname === 'bitbucket.org' ? 'x-token-auth' : 'x-access-token';
+}
+
+/** GitLab generates the secret of its webhooks itself. Undefined for other credentials. */
+export const signingTokenIn = (credentials = ''): string | undefined =>
+  /^whsec_[A-Za-z\d+/]{32,}={0,2}$/.exec(credentials.trim())?.[0];
 
 export async function generateStackKeys(stack: string): Promise<Partial<GitSecrets>> {
   const age = await import('age-encryption');
@@ -39,7 +50,7 @@ export async function generateStackKeys(stack: string): Promise<Partial<GitSecre
     ...generateDeployKey(`shoal-${stack}`),
     AgeIdentity,
     AgeRecipient: await age.identityToRecipient(AgeIdentity),
-    // GitLab's signing tokens must have this form. To the others it is any text.
+    // GitLab's API takes a signing token in this form. To the others it is any text.
     WebhookSecret: `whsec_${randomBytes(32).toString('base64')}`,
   };
 }

@@ -18,7 +18,7 @@ import { isClearTextURL, parseGitLocation, pathInRepository } from '../location.
 import { removeLogsOfFormerRuns } from '../run-logs.js';
 import { deployedCommitOf, lastAttemptOf, openRunOf, withCancelledRuns, withNewRun } from '../runs.js';
 import { redeployCommand } from '../wording.js';
-import { generateStackKeys, readGitCredentials } from './credentials.js';
+import { generateStackKeys, readGitCredentials, signingTokenIn } from './credentials.js';
 import { requireSource } from './describe-source.js';
 import { authorizeSourceChange, mayChangeVariables, planRights } from './source-rights.js';
 
@@ -96,7 +96,9 @@ async function newSource({ random }: Api, ID: string): Promise<GitSource> {
 }
 
 function withRequest(source: GitSource, request: GitRequest): GitSource {
-  const { Location, Files, Profiles, Credentials, ResetsHostKey } = request;
+  const { Location, Files, Profiles, ResetsHostKey } = request;
+  const signingToken = signingTokenIn(request.Credentials);
+  const Credentials = signingToken ? undefined : request.Credentials;
   const [before, secrets] = [source.Settings!, source.Secrets!];
   const { login = '', ...location } = Location === undefined ? {} : parseGitLocation(Location);
   const Settings = {
@@ -116,6 +118,7 @@ function withRequest(source: GitSource, request: GitRequest): GitSource {
       ...secrets,
       ...(credentials !== undefined &&
         readGitCredentials(Settings.URL, credentials, Credentials ? login.split(':')[0]! : '')),
+      WebhookSecret: signingToken ?? secrets.WebhookSecret,
       Variables: request.Variables ?? secrets.Variables,
       RegistryLogins: request.RegistryLogins ?? (isMoved ? '' : secrets.RegistryLogins),
     },

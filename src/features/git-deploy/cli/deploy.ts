@@ -1,3 +1,4 @@
+import { basename, isAbsolute, relative, sep } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { allRegistryLogins } from '../../../cli/base/client/registry-auth.js';
 import type { CommandSpec } from '../../../cli/base/command-line/command.js';
@@ -6,7 +7,7 @@ import type { CommandContext } from '../../../cli/base/context.js';
 import { acceptLossFlag } from '../../../cli/base/data-loss.js';
 import { CliError } from '../../../cli/base/errors.js';
 import { printWarnings } from '../../../cli/base/output/warnings.js';
-import { readReferencedFile } from '../../../compose/environment.js';
+import { readProjectEnvironment, readReferencedFile } from '../../../compose/environment.js';
 import type { ApiType } from '../../../model/encoding/api-type.js';
 import { decodeText } from '../../../model/text-files.js';
 import type { GitRequest, GitResult, GitStatus } from '../../../model/types.js';
@@ -19,6 +20,7 @@ import { stackAuthFlag } from '../../stacks/cli/image-flags.js';
 import { printAddresses } from '../../stacks/cli/project/print-addresses.js';
 import { composeFileFlag, envFileFlag, profileFlag } from '../../stacks/cli/project-flags.js';
 import { newReadingFlag } from '../../stacks/cli/readings/guard.js';
+import { joinEnvFiles } from '../stored-env-files.js';
 import { redeployCommand } from '../wording.js';
 import { isRunActive, printRunLog } from './run-log.js';
 
@@ -31,7 +33,7 @@ const gitFlag = textFlag(
 const watchFlag = booleanFlag('watch', 'Deploy each new commit of the git repository', own);
 const credentialsFlag = textFlag(
   'git-credentials',
-  'File with an access token, USER:TOKEN or a private SSH key for the git repository ("-" for stdin, "" for none)',
+  'File with an access token, USER:TOKEN or a private SSH key for the git repository, or with the signing token of its GitLab webhook ("-" for stdin, "" for none)',
   { ...own, values: 'file', defaultText: 'a generated deploy key' },
 );
 const roleFlag = {
@@ -132,9 +134,22 @@ async function deployFromGit(
   context.out.write(`${next}, run: shoal git inspect ${stack}\n`);
 }
 
+const readInput = (context: CommandContext, path: string) =>
+  path === '-' ? buffer(context.input) : readReferencedFile(context, path);
+
+/** Refuses what a deployment from this machine would refuse. */
+async function readVariables(context: CommandContext, paths: readonly string[]): Promise<string> {
+  const contents = new Map<string, Buffer>();
+  for (const path of new Set(paths)) contents.set(path, await readInput(context, path));
+  await readProjectEnvironment({ readFile: async (path) => contents.get(path)!, missing() {} }, '', {}, paths);
+  const nameOf = (path: string) => {
+    const parts = relative('.', path).split(sep);
+    return isAbsolute(path) && (parts[0] === '..' || isAbsolute(parts.join(sep))) ? basename(path) : parts.join('/');
+  };
+  return joinEnvFiles(paths.map((path) => [path === '-' ? '.env' : nameOf(path), contents.get(path)!]));
+}
+
 async function readRequest(context: CommandContext, values: FlagValues): Promise<ApiType<GitRequest>> {
-  const read = async (path: string) =>
-    decodeText(path === '-' ? await buffer(context.input) : await readReferencedFile(context, path), path);
   const [credentials, envFiles] = [values.get(credentialsFlag), values.get(envFileFlag)];
   const logins = values.get(stackAuthFlag) && Buffer.from(await allRegistryLogins(context), 'base64').toString();
   if (logins) {
@@ -145,8 +160,8 @@ async function readRequest(context: CommandContext, values: FlagValues): Promise
   }
   const accepted = values.get(acceptLossFlag);
   return {
-    Credentials: credentials && (await read(credentials)),
-    Variables: envFiles && (await Promise.all(envFiles.map(read))).join('\n'),
+    Credentials: credentials && decodeText(await readInput(context, credentials), credentials),
+    Variables: envFiles && (await readVariables(context, envFiles)),
     RegistryLogins: logins === false ? '' : logins,
     Role: values.get(roleFlag),
     AllowsBuilds: values.get(allowBuildsFlag),

@@ -7,7 +7,8 @@ import { findLocalProject } from '../../../cli/project/find-project.js';
 import { deployRequestOf, type StackPlan } from '../../../compose/convert/plan.js';
 import { bindMountsOf, pathChoicesOf } from '../../../compose/convert/project-paths.js';
 import { ComposeError } from '../../../compose/errors.js';
-import type { Project } from '../../../compose/project.js';
+import { type Project, resolveProjectPath } from '../../../compose/project.js';
+import { quoteArgument } from '../../../model/shell-words.js';
 import { acceptedLossesHeader, dataLossHeader } from '../../../model/volume/data-loss.js';
 import { getStackRoutes } from '../../https/cli/sites.js';
 import { detachFlag } from '../../stacks/cli/apply/follow.js';
@@ -17,6 +18,7 @@ import { confirmDroppedHosts, servedHostsOf } from '../../stacks/cli/project/dro
 import { loadSelectedProject, type ProjectFiles, profileFlag } from '../../stacks/cli/project-flags.js';
 import { newReadingFlag } from '../../stacks/cli/readings/guard.js';
 import type { DeployJob } from '../protocol.js';
+import { splitEnvFiles } from '../stored-env-files.js';
 import { redeployCommand } from '../wording.js';
 import { buildChangedImages, digestOfValue, digestsOfBuilds, withOwnImageNames } from './changed-images.js';
 import type { DaemonConnection } from './daemon-connection.js';
@@ -38,7 +40,12 @@ export async function deployCommit(
   let digests = new Map<string, string>();
   let decrypted: DecryptedSettings;
   const composeFiles = await findComposeFiles(context, job, files);
-  const blind = await loadWithStandIns(context, job, files, composeFiles);
+  let blind = await loadWithStandIns(context, job, files, composeFiles);
+  // Stored files that a project knows nothing of can only be meant for its `.env`.
+  if (files.namesStoredFile) {
+    composeFiles.envFiles = files.separateStoredFiles();
+    blind = await loadWithStandIns(context, job, files, composeFiles);
+  }
   await deployFiles(context, flagsOf(job), {
     stack,
     ...composeFiles,
@@ -56,6 +63,7 @@ export async function deployCommit(
         throw new Error(`the commit has no services. To remove the stack: shoal stack rm ${stack}`);
       if (adviceOnVariables(job, files) !== '') refuseUnsetVariables(plan.project);
       refuseDecryptedConfigs(plan.project, files);
+      reportMissingEnvFiles(context, job, plan.project, files);
       if (files.overridden.size > 0)
         context.err.write(
           `Warning: the variables stored with the stack override these of the encrypted .env: ${[...files.overridden].join(', ')}. To replace the stored ones: ${redeployCommand(stack, '--env-file FILE')}\n`,
@@ -157,6 +165,22 @@ function refuseUnsetVariables({ documents }: Project): void {
     throw new ComposeError(
       `variables are not set: ${[...names].join(', ')}. If one may be empty, write it as \${NAME:-}.`,
     );
+}
+
+/** They are optional, so the deployment continues, but a laptop may have them. */
+function reportMissingEnvFiles(
+  context: CommandContext,
+  job: DeployJob,
+  project: Project,
+  files: RepositoryFiles,
+): void {
+  const named = [...project.services.values()].flatMap(({ env_file = [] }) => env_file);
+  const paths = new Set(named.map(({ path }) => resolveProjectPath(path, project)));
+  const missing = [...paths].filter((path) => !files.has(path)).map((path) => relative('.', path));
+  if (missing.length === 0) return;
+  const all = [...splitEnvFiles(job.Variables).map(({ name }) => name), ...missing];
+  const command = redeployCommand(job.stack, ...all.map((name) => `--env-file ${quoteArgument(name)}`));
+  context.err.write(`Skipping env files that the repository lacks: ${missing.join(', ')}. To store them: ${command}\n`);
 }
 
 function digestsOfMounts({ project }: StackPlan, files: RepositoryFiles): unknown[] {

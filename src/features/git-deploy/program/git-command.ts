@@ -38,6 +38,9 @@ const sshSettings = [
   'ServerAliveInterval 20',
 ];
 
+/** The default hash is SHA-256 from git 3 on, and a repository fetches only from one with the same hash. */
+const gitVariables = { GIT_CONFIG_NOSYSTEM: '1', GIT_DEFAULT_HASH: 'sha1', GIT_TERMINAL_PROMPT: '0', LC_ALL: 'C' };
+
 const quoted = (value: string) => JSON.stringify(value);
 
 /** Runs the real git. Its credentials are in files of their own, because arguments show in the node's process list. */
@@ -74,7 +77,7 @@ export class GitCommand {
 
   /** Resolves with the output. Rejects with the lines that say why git has failed. */
   async run(...args: string[]): Promise<string> {
-    const env = { ...process.env, HOME: this.#home, GIT_CONFIG_NOSYSTEM: '1', GIT_TERMINAL_PROMPT: '0', LC_ALL: 'C' };
+    const env = { ...process.env, ...gitVariables, HOME: this.#home };
     const options = { cwd: this.repository, env, maxBuffer: output_bytes_max, timeout: programLimits.git_ms };
     try {
       return (await promisify(execFile)('git', args, options)).stdout;

@@ -1,13 +1,14 @@
 import { createHash } from 'node:crypto';
 import { existsSync, lstatSync, readdirSync, readFileSync, readlinkSync, realpathSync, statSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { basename, dirname, join, relative } from 'node:path';
 import { parseDotenv } from '../../../compose/dotenv.js';
 import { maskKnown } from '../../../model/access/mask-output.js';
 import { cover } from '../../../model/access/secret-forms.js';
 import { messageOf } from '../../../model/errors.js';
-import { decodeLossy, decodeText, fileErrorMessage } from '../../../model/text-files.js';
+import { decodeLossy, fileErrorMessage } from '../../../model/text-files.js';
 import { isPathWithin } from '../../../model/volume/directories.js';
 import type { DeployJob } from '../protocol.js';
+import { appendVariables, splitEnvFiles } from '../stored-env-files.js';
 import { decryptSops, isEncryptedBySops, type Replacer } from './sops.js';
 
 const lfsPointer = Buffer.from('version https://git-lfs.github.com/spec/');
@@ -21,14 +22,21 @@ function fileError(path: string, code: string): Error {
   return Object.assign(new Error(fileErrorMessage(path, { code })), { code });
 }
 
+const isFile = (path: string) => existsSync(path) && statSync(path).isFile();
+
 /** All that a deployment reads of a checkout. Decrypted contents stay in memory, so no build context or upload can contain them. */
 export class RepositoryFiles {
   readonly #decrypted = new Set<string>();
   /** The decrypted values that the log is known to get. */
   readonly logged: string[] = [];
   readonly decryptedPaths = new Set<string>();
-  /** The `.env` files to which the stack's variables are added, also where the repository lacks them. */
+  /** The project's `.env` files, also where the repository lacks them. */
   readonly envFiles = new Set<string>();
+  /** The texts of the stack's own env files, by their paths in the checkout. */
+  readonly #stored = new Map<string, string>();
+  /** Whether the project has read a stored file by a name other than `.env`. */
+  namesStoredFile = false;
+  #addsAllToEnvFiles = true;
   /** The decrypted variables to which the stack's own give another value. */
   readonly overridden = new Set<string>();
   /** Whether a file that was read has a `$`, names an env file, or is encrypted. */
@@ -36,8 +44,27 @@ export class RepositoryFiles {
 
   constructor(
     readonly root: string,
-    private readonly job: Pick<DeployJob, 'Variables' | 'AgeIdentity' | 'AgeRecipient'>,
-  ) {}
+    private readonly job: Pick<DeployJob, 'Variables' | 'AgeIdentity' | 'AgeRecipient' | 'settings'>,
+  ) {
+    const { Directory } = job.settings;
+    for (const { name, text } of splitEnvFiles(job.Variables)) {
+      const named = join(root, name.startsWith(`${Directory}/`) ? '' : Directory, name);
+      const path = isPathWithin(named, root) ? named : join(root, Directory, basename(name));
+      this.#stored.set(path, this.#stored.has(path) ? `${this.#stored.get(path)}\n${text}` : text);
+    }
+  }
+
+  /** From now on, each stored file is only at its own path. Returns the files that then give the Compose file its variables, the last one winning. */
+  separateStoredFiles(): string[] {
+    this.#addsAllToEnvFiles = false;
+    const committed = [...this.envFiles].reverse().filter((path) => isFile(path) && !this.#stored.has(path));
+    return [...committed, ...this.#stored.keys()];
+  }
+
+  /** Whether the repository or the stack has it. */
+  has(path: string): boolean {
+    return existsSync(path) || this.#variablesAt(path) !== undefined;
+  }
 
   /** Covers decrypted values in a text of the run's log. */
   mask(text: string): string {
@@ -58,15 +85,20 @@ export class RepositoryFiles {
 
   /** `replace`: gives what the content has in place of each decrypted value. */
   async read(path: string, replace?: Replacer): Promise<Buffer> {
-    const { Variables } = this.job;
-    if (Variables === '' || !this.envFiles.has(path)) return this.#readDecrypted(path, replace);
-    const hasFile = statSync(path, { throwIfNoEntry: false })?.isFile();
-    if (!hasFile) return Buffer.from(Variables);
+    const variables = this.#variablesAt(path);
+    if (variables === undefined) return this.#readDecrypted(path, replace);
+    this.namesStoredFile ||= !this.envFiles.has(path);
+    if (!isFile(path)) return Buffer.from(variables);
     const content = await this.#readDecrypted(path, replace);
-    const stored = variablesIn(Buffer.from(Variables));
+    const stored = variablesIn(Buffer.from(variables));
     for (const [name, value] of this.decryptedPaths.has(path) && !replace ? variablesIn(content) : [])
       if ((stored.get(name) ?? value) !== value) this.overridden.add(name);
-    return Buffer.from(`${decodeText(content, path)}\n${Variables}`);
+    return appendVariables(content, path, variables);
+  }
+
+  #variablesAt(path: string): string | undefined {
+    const getsAll = this.#addsAllToEnvFiles && this.envFiles.has(path) && this.#stored.size > 0;
+    return getsAll ? [...this.#stored.values()].join('\n') : this.#stored.get(path);
   }
 
   async #readDecrypted(path: string, replace: Replacer | undefined): Promise<Buffer> {

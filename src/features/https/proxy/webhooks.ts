@@ -10,7 +10,7 @@ const body_ms_max = 10_000;
 /** Requests with a wrong signature count only against their sender. */
 const rates = { client: { interval_ms: 1_000, burst: 30 }, webhook: { interval_ms: 2_000, burst: 10 } };
 
-/** Checks the signatures of GitHub, Forgejo, Gitea and GitLab. `fields`: the headers, by lower-case name. */
+/** Checks the signatures of GitHub, Bitbucket, Forgejo, Gitea and GitLab. `fields`: the headers, by lower-case name. */
 export class WebhookSignature {
   readonly #ofBody;
   /** Standard Webhooks, which GitLab uses with a signing token. */
@@ -36,6 +36,7 @@ export class WebhookSignature {
     const [hex, base64] = [this.#ofBody.digest('hex'), this.#ofMessage.digest('base64')];
     return (
       isSameSecret(fields['x-hub-signature-256'], `sha256=${hex}`) ||
+      isSameSecret(fields['x-hub-signature'], `sha256=${hex}`) ||
       isSameSecret(fields['x-forgejo-signature'], hex) ||
       isSameSecret(fields['x-gitea-signature'], hex) ||
       isSameSecret(fields['x-gitlab-token'], this.secret) ||

@@ -49,6 +49,36 @@ describe('a deployment from git', () => {
     }
   });
 
+  itInFull('reads repositories with either hash, whichever is the default of git', async () => {
+    const { env } = process;
+    try {
+      for (const [hash, other] of [
+        ['sha1', 'sha256'],
+        ['sha256', 'sha1'],
+      ]) {
+        process.env = { ...env, GIT_DEFAULT_HASH: other };
+        const tree = cluster.newRepository(`shop-${hash}`, hash);
+        const first = tree.commit(web('', `${hash}:1`));
+        tree.commit(web('', `${hash}:2`));
+        await cluster.shoal(deploy(`-${hash}`));
+        assert.equal(image(), `${hash}:2`);
+        await cluster.shoal(deploy(`-${hash}#${first}`));
+        assert.equal(image(), `${hash}:1`);
+      }
+    } finally {
+      process.env = env;
+    }
+  });
+
+  itInFull("takes GitLab's signing token as the webhook's secret, and keeps the credentials", async () => {
+    cluster.tree.commit(web());
+    await cluster.shoal(deploy(' --watch'));
+    const secrets = () => cluster.store.get('GitSource', 'shop')!.Secrets!;
+    const [before, WebhookSecret] = [secrets(), `whsec_${Buffer.alloc(32, 251).toString('base64')}`];
+    await cluster.shoal('git redeploy --git-credentials token shop', { files: { token: `${WebhookSecret}\r\n` } });
+    assert.deepEqual({ ...secrets() }, { ...before, WebhookSecret });
+  });
+
   itInFull('names the branches if the first ref is mistyped', async () => {
     cluster.tree.commit(web());
     assert.match(

@@ -57,6 +57,20 @@ describe('the credentials of a git repository', () => {
     assert.equal(readGitCredentials('host:shop', `  ${key.replaceAll('\n', ' \r\n')}`, '').SSHKey, key);
   });
 
+  it('have the user name that Bitbucket needs for the kind of token', () => {
+    for (const [token, userOfURL, user] of [
+      ['ATCTT3x', '', 'x-token-auth'],
+      ['ATCTT3x', 'me', 'x-token-auth'],
+      ['ATATT3x', '', 'x-bitbucket-api-token-auth'],
+      ['ATATT3x', 'me', 'me'],
+      ['oauth', '', 'x-token-auth'],
+    ] as const)
+      assert.equal(
+        readGitCredentials('https://bitbucket.org/team/shop.git', token, userOfURL).Login,
+        `${user}:${token}`,
+      );
+  });
+
   it('are refused with the cause if they cannot work, or would be sent in clear text', () => {
     for (const [url, text, cause] of [
       ['host:shop', 'ssh-ed25519 AAAA me', /must be a private key/],

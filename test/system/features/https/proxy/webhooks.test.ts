@@ -25,6 +25,7 @@ describe('a webhook at the proxy', () => {
   const time = new Date(1_800_000_000_000);
   const signatures = {
     GitHub: byGitHub,
+    Bitbucket: { 'X-Hub-Signature': `sha256=${hex}` },
     Forgejo: { 'X-Forgejo-Signature': hex },
     Gitea: { 'X-Gitea-Signature': hex },
     "GitLab's signing token": {
