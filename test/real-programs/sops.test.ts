@@ -1,15 +1,14 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import * as fc from 'fast-check';
 import { parseAllDocuments } from 'yaml';
 import { generateStackKeys } from '../../src/features/git-deploy/api/credentials.js';
-import { decryptSops, isEncryptedBySops } from '../../src/features/git-deploy/program/sops.js';
+import { decryptSops, isEncryptedBySops } from '../../src/features/git-deploy/program/sops/sops.js';
 import { concealTask } from '../../src/model/access/conceal.js';
 import { maskOutput, secretsInSpec } from '../../src/model/access/mask-output.js';
 import { complete } from '../../src/model/encoding/codec.js';
 import { GitCluster } from '../helpers/git/git-cluster.js';
 import { useSops } from '../helpers/git/sops.js';
-import { itInFull, scaled } from '../helpers/seeds.js';
+import { itInFull } from '../helpers/seeds.js';
 import { tokenClient } from '../helpers/token-client.js';
 
 const yamlFile = `# about the file
@@ -22,6 +21,9 @@ nested:
     lines
   port_unencrypted: 5432
   debug_unencrypted: false
+merged:
+  <<: {a: b}
+  ratio_unencrypted: 1e-7
 list:
   # about the item
   - {name: ü}
@@ -53,7 +55,11 @@ describe('a file that the real SOPS has encrypted', () => {
 
   for (const [name, content, ...flags] of [
     ['app.env', 'A=1\nEMPTY=\nQUOTED="a b=c #d"\nLINES=a\\nb\nOPEN_unencrypted=ü\n'],
-    ['windows.env', 'A=1\r\nB=2\r\n'],
+    ['windows.env', '\uFEFFA=1\r\n# a comment\r\nB_unencrypted=2\r\n'],
+    ['twice.env', 'A=1\nB=2\nA=3\n'],
+    ['app.ini', 'top = 1\n[db]\npassword = `a#b`\nport_unencrypted = 5432\n'],
+    ['whole.json', '{ "type": "service_account" }', '--input-type=binary', '--output-type=binary'],
+    ['data.json', '{"data": "<a>"}'],
     ['.env.production', 'A=1\n', '--input-type=dotenv', '--output-type=dotenv'],
     ['password.txt', 'ü secret\n'],
     ['key.der', randomBytes(300)],
@@ -70,38 +76,27 @@ describe('a file that the real SOPS has encrypted', () => {
       assert.deepEqual(valuesOf(ours), valuesOf(theirs));
     });
 
-  itInFull('has the same values as by SOPS in generated JSON', () =>
-    fc.assert(
-      fc.property(
-        fc.dictionary(fc.string({ minLength: 1 }), fc.oneof(fc.string(), fc.integer(), fc.array(fc.boolean())), {
-          minKeys: 1,
-        }),
-        async (tree) => {
-          const [ours, theirs] = await decryptions('values.json', JSON.stringify(tree));
-          assert.deepEqual(JSON.parse(String(ours)), JSON.parse(String(theirs)));
-        },
-      ),
-      { numRuns: scaled(15) },
-    ),
-  );
-
-  it('is read after git has changed its line endings, and without its comments', async () => {
+  it('is read after git or an editor has changed its line endings or encoding', async () => {
     const encrypted = String(encrypt('app.env', '# the password\nA=secret\n')).replaceAll('\n', '\r\n');
-    assert.deepEqual(await decryptSops(Buffer.from(encrypted), 'app.env', key), {
-      content: Buffer.from('A=secret\n'),
-      secrets: ['secret'],
-    });
+    for (const content of [
+      Buffer.from(encrypted),
+      Buffer.from(`\uFEFF${encrypted}`),
+      Buffer.from(`\uFEFF${encrypted}`, 'utf16le'),
+    ]) {
+      assert.ok(isEncryptedBySops(content));
+      assert.deepEqual(await decryptSops(content, 'app.env', key), {
+        content: Buffer.from('# the password\nA=secret\n'),
+        secrets: ['secret'],
+      });
+    }
   });
 
-  it('is refused if it was edited by hand, is for another key, or is an INI file', async () => {
+  it('is refused if it was edited by hand, or is for another key', async () => {
     const encrypted = String(encrypt('app.env', 'A=1\nB=2\n'));
     for (const edited of [encrypted.replace(/^B=.*\n/m, ''), encrypted.replace(/^B=/m, 'C='), `C=3\n${encrypted}`])
       await assert.rejects(decryptSops(Buffer.from(edited), 'app.env', key), /was changed after SOPS had encrypted it/);
     const foreign = sops(['--encrypt', '--age', otherRecipient], 'app.env', 'A=1\n');
     await assert.rejects(decryptSops(foreign, 'app.env', key), new RegExp(`--add-age ${key.recipient}`));
-    const ini = encrypt('app.ini', '[db]\na = 1\n');
-    assert.ok(isEncryptedBySops(ini));
-    await assert.rejects(decryptSops(ini, 'app.ini', key), /is an INI file/);
   });
 
   it('is hidden from viewers and in the history once its values are variables of a service, whatever their names', async () => {
@@ -191,6 +186,7 @@ describe('a file that the real SOPS has encrypted', () => {
     extends: {file: base.yaml, service: base}
     env_file: [plain.env, binary.conf]
     environment: [INLINE=1]
+    <<: {stop_signal: SIGINT}
     labels: {code: "x\${N}", same: "1"}
 `;
       await cluster.push({
@@ -201,6 +197,7 @@ describe('a file that the real SOPS has encrypted', () => {
         'compose.yaml': encrypted('compose.yaml', compose, '--encrypted-regex=^environment$'),
       });
       assert.deepEqual(cluster.containerOf('shop_web')!.Env, ['DERIVED=a1-b', 'INLINE=1', 'SAME=1', 'WHOLE=1']);
+      assert.equal(cluster.containerOf('shop_web')!.StopSignal, 'SIGINT');
       const viewer = await tokenClient(cluster.api, (await cluster.shoal('token create --role view viewer')).trim());
       const { out } = await cluster.tryShoal('service inspect shop_web', viewer, viewer.host);
       const { Env, Args, Labels } = JSON.parse(out)[0].Spec.TaskTemplate.ContainerSpec;

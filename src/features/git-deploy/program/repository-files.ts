@@ -9,7 +9,8 @@ import { decodeLossy, fileErrorMessage } from '../../../model/text-files.js';
 import { isPathWithin } from '../../../model/volume/directories.js';
 import type { DeployJob } from '../protocol.js';
 import { appendVariables, splitEnvFiles } from '../stored-env-files.js';
-import { decryptSops, isEncryptedBySops, type Replacer } from './sops.js';
+import type { Replacer } from './sops/cipher.js';
+import { decryptSops, isEncryptedBySops } from './sops/sops.js';
 
 const lfsPointer = Buffer.from('version https://git-lfs.github.com/spec/');
 /** A run's log has shorter texts, such as `true` or the stack's name, by chance. Covering them there would reveal them. */
