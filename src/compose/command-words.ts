@@ -4,6 +4,8 @@ import { array, type FieldPath, shortOrLong, string, transform, type Validator }
 
 /** One piece of a word: an escape, a text in quotes, a substitution, which no shell runs, or a letter. */
 const piece = /\\(.)|'([^']*)'|"((?:\\.|[^"\\])*)"|(\$\((?:\\.|[^)\\])*\)|`(?:\\.|[^`\\])*`)|([^\\'"])/sy;
+/** Behind a `$(` that is never closed, no other one is: looking again for each would take quadratic time. */
+const pieceWithoutParentheses = new RegExp(piece.source.replace('\\$\\(', '(?!)'), piece.flags);
 
 const unescaped = (text: string) => text.replace(/\\(.)/gs, (_, one: string) => ({ n: '\n', t: '\t' })[one] ?? one);
 
@@ -15,15 +17,17 @@ export function splitCommand(line: string, fieldPath: FieldPath): string[] {
   const note = (text: string) => fieldPath.diagnostics.note(text, fieldPath);
   const words: string[] = [];
   let word: string | undefined;
+  let pattern = piece;
   for (let at = 0; at < line.length;) {
-    piece.lastIndex = at;
-    const match = piece.exec(line);
+    pattern.lastIndex = at;
+    const match = pattern.exec(line);
     if (match === null)
       throw new ComposeError(
         line[at] === '\\' ? 'EOF found after escape character' : 'EOF found when expecting closing quote',
       );
     const [whole, , single, double, substitution = '', letter = ''] = match;
     at += whole.length;
+    if (letter === '$' && line[at] === '(') pattern = pieceWithoutParentheses;
     if (/[;&|<>]/.test(letter)) {
       note(differences.commandEnds);
       if (letter === '>' && /^\d/.test(word ?? '')) word = undefined; // `2>`

@@ -15,6 +15,7 @@ export function completeService(project: Project, name: string, written: Written
   const service: ComposeService = rest;
   if (dependencies !== undefined)
     service.depends_on = new Map([...dependencies].map(([key, one]) => [key, { ...startedFirst, ...one }]));
+  if (service.pre_start) service.pre_start = service.pre_start.map((step) => completeService(project, name, step));
   // A later file switches off the check of an earlier one in this way.
   if (service.healthcheck?.disable) service.healthcheck = { disable: true };
   if (service.pull_policy === 'refresh') {
@@ -59,7 +60,7 @@ export function withAbsoluteDevices(
 
 /** Throws `ComposeError` with file, line and remedy for what a service that is deployed cannot have. */
 export function checkDeployable(project: Project, name: string, service: ComposeService): void {
-  RefusedValue.throwAny(service);
+  for (const container of [service, ...(service.pre_start ?? [])]) RefusedValue.throwAny(container);
   if ((service.build?.platforms?.length ?? 0) > 1) {
     // Builds run on the engine of one node, for its platform.
     const keys = ['services', name, 'build', 'platforms'];

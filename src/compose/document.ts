@@ -73,12 +73,22 @@ export class ComposeDocument {
       .map((document) => new ComposeDocument(file, new YAMLTree(document, meter, refuse), lines, hint));
   }
 
-  /** Those of `replaced` that are within a service, by their keys from there. */
-  replacedIn(service: string): string[][] {
-    this.#replacedByName ??= Map.groupBy(this.replaced, ([section, name]) => `${section}.${name}`);
-    return (this.#replacedByName.get(`services.${service}`) ?? []).flatMap((keys) =>
+  /** Those of `replaced` that are within a service or job, by their keys from there. */
+  replacedIn(section: string, service: string): string[][] {
+    this.#replacedByName ??= Map.groupBy(this.replaced, (keys) => keys.slice(0, 2).join('.'));
+    return (this.#replacedByName.get(`${section}.${service}`) ?? []).flatMap((keys) =>
       keys.length > 2 ? [keys.slice(2)] : [],
     );
+  }
+
+  /** Once a project is loaded, its jobs and the steps of `pre_start` are services too. This leads from their keys to those in the file. */
+  writtenKeys(keys: readonly string[]): readonly string[] {
+    const [section, name = '', ...below] = keys;
+    const has = (within: string, key: string) => Object.hasOwn(Object(this.root[within]), key);
+    if (section !== 'services' || has('services', name)) return keys;
+    if (has('jobs', name)) return ['jobs', name, ...below];
+    const [, owner = '', step] = /^(.+)-pre-start-(\d+)$/.exec(name) ?? [];
+    return has('services', owner) ? ['services', owner, 'pre_start', String(Number(step) - 1), ...below] : keys;
   }
 
   addUnset(variable: string, keys: readonly string[]): void {
@@ -86,7 +96,8 @@ export class ComposeDocument {
   }
 
   /** The unset variables in the text at `keys`, and in what is below it, unless that is a whole service. */
-  unsetAt(keys: readonly string[]): string[] {
+  unsetAt(path: readonly string[]): string[] {
+    const keys = this.writtenKeys(path);
     return this.unset
       .filter((one) => keys.every((key, at) => one.keys[at] === key))
       .filter((one) => keys.length > 2 || one.keys.length === keys.length)
@@ -95,7 +106,7 @@ export class ComposeDocument {
 
   /** The line of the deepest existing part along `keys`, and how many of the keys matched. */
   find(keys: readonly string[]): { line: number | undefined; depth: number } {
-    const { offset, depth } = this.tree.find(keys);
+    const { offset, depth } = this.tree.find(this.writtenKeys(keys));
     return { line: offset === undefined ? undefined : this.lines.linePos(offset).line, depth };
   }
 }
@@ -204,13 +215,16 @@ const parseOptions: ParseOptions & DocumentOptions & SchemaOptions = {
 };
 
 /** Null is no value, except for these keys, where it stands for that of the image. */
-function nullCommands({ services }: Record<string, unknown>): string[][] {
-  return Object.entries(isMapping(services) ? services : {}).flatMap(([name, service]) =>
-    ['command', 'entrypoint'].filter((key) => Object(service)[key] === null).map((key) => ['services', name, key]),
+function nullCommands(root: Record<string, unknown>): string[][] {
+  return ['services', 'jobs'].flatMap((section) =>
+    Object.entries(isMapping(root[section]) ? root[section] : {}).flatMap(([name, service]) =>
+      ['command', 'entrypoint'].filter((key) => Object(service)[key] === null).map((key) => [section, name, key]),
+    ),
   );
 }
 
 /** As `errorAt`, with the path of the part before the message. */
 export function errorIn(documents: readonly ComposeDocument[], keys: readonly string[], what: string): ComposeError {
-  return errorAt(documents, keys, `${keys.join('.')}: ${what}`);
+  const written = documents.map((document) => document.writtenKeys(keys)).findLast((one) => one !== keys) ?? keys;
+  return errorAt(documents, keys, `${written.join('.')}: ${what}`);
 }

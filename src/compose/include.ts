@@ -16,15 +16,17 @@ export interface Scope extends Folders {
 export function withinScope(model: Model, own: Scope, outer: Scope): Model {
   const { directory, environment } = own;
   const isElsewhere = directory !== outer.directory;
-  const service = (written: WrittenService): WrittenService => {
-    const { build, environment: variables } = written;
-    const scoped: WrittenService = {
+  const withDefaults = (written: WrittenService): WrittenService => {
+    const { build, environment: variables, pre_start: steps } = written;
+    return {
       ...written,
       ...(variables && { environment: withInherited(variables, environment) }),
+      ...(steps && { pre_start: steps.map(withDefaults) }),
       ...(build && { build: { context: '.', ...build } }),
     };
-    return isElsewhere ? withAbsolutePaths(scoped, own) : scoped;
   };
+  const service = (written: WrittenService) =>
+    isElsewhere ? withAbsolutePaths(withDefaults(written), own) : withDefaults(written);
   const stored = (declared: ComposeFileObject): ComposeFileObject => {
     const { environment: variable = '', ...others } = declared;
     const content = variableOf(environment, variable);
@@ -36,6 +38,7 @@ export function withinScope(model: Model, own: Scope, outer: Scope): Model {
   return {
     ...model,
     services: each(model.services, service),
+    jobs: each(model.jobs, service),
     volumes: withAbsoluteDevices(model.volumes, own),
     secrets: each(model.secrets, stored),
     configs: each(model.configs, stored),

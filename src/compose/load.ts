@@ -9,20 +9,29 @@ import {
   type ServiceFileContext,
 } from './environment.js';
 import { ComposeError } from './errors.js';
-import { resolveExtends, type ServiceSource } from './extends.js';
+import { localFile, resolveExtends, type ServiceSource } from './extends.js';
 import { type Scope, withinScope } from './include.js';
 import { type Environment, interpolate, variableOf } from './interpolate.js';
+import { servicesWithJobs } from './jobs.js';
 import { Budget, documents_max, measure } from './limits.js';
-import { mergeModels, withUniqueEntries } from './merge.js';
+import { extendService, mergeModels, withUniqueEntries } from './merge.js';
 import { Notes } from './notes.js';
 import { isOfProfiles, noteDifference, type Project, requestedProfiles } from './project.js';
 import { TypedScalar } from './scalars.js';
-import { composeFile, type Include, type Model, modelOf } from './schema.js';
-import { composeService } from './schema-service.js';
+import {
+  composeFile,
+  type Include,
+  type Model,
+  modelOf,
+  type WorkloadSection,
+  workloadSections,
+  workloads,
+} from './schema.js';
+import type { ComposePreStartHook, ComposeService } from './schema-service.js';
 import type { Surroundings } from './surroundings.js';
 import { type Diagnostics, FieldError, FieldPath, plainValue } from './validators.js';
 
-const sections = ['name', 'include', 'services', 'networks', 'volumes', 'secrets', 'configs'] as const;
+const sections = ['name', 'include', 'services', 'jobs', 'networks', 'volumes', 'secrets', 'configs'] as const;
 /** Assumed by Docker's client for files without a version. */
 const defaultVersion = '3.13';
 
@@ -70,7 +79,9 @@ export async function loadProject(
   const COMPOSE_PROJECT_NAME =
     projectName ?? (variables.COMPOSE_PROJECT_NAME || normalizedName(name || basename(directory)));
   const scope = { directory, home: context.home, environment: { ...variables, COMPOSE_PROJECT_NAME } };
-  const { services, ...declared } = await loader.load(documents, scope, []);
+  const model = await loader.load(documents, scope, []);
+  const { jobs: _, ...declared } = model;
+  const services = servicesWithJobs(loader.documents, model);
   const project: Project = {
     ...declared,
     ...scope,
@@ -97,14 +108,29 @@ export async function loadProject(
     project.services.set(key, service);
     if (!isOfProfiles(service, requestedProfiles(project, profiles))) continue;
     checkDeployable(project, key, service);
-    const read = await readServiceFiles(loader, project, key, service).catch((thrown: Error) => {
-      const isMissingFile = (thrown.cause as NodeJS.ErrnoException | undefined)?.code !== undefined;
-      throw isMissingFile ? errorAt(project.documents, ['services', key, 'env_file'], thrown.message) : thrown;
-    });
-    Object.assign(service, read);
+    Object.assign(service, await readFilesOf(loader, project, key, service));
   }
   loader.printWarnings();
   return project;
+}
+
+/** What the files that a service and its steps name have in them. */
+async function readFilesOf(loader: ProjectLoader, project: Project, key: string, service: ComposeService) {
+  const read = (container: ComposeService) =>
+    readServiceFiles(loader, project, key, container).catch((thrown: Error) => {
+      const isMissingFile = (thrown.cause as NodeJS.ErrnoException | undefined)?.code !== undefined;
+      throw isMissingFile ? errorAt(project.documents, ['services', key, 'env_file'], thrown.message) : thrown;
+    });
+  const own = await read(service);
+  const { pre_start: written, ...inherited } = service;
+  const steps: ComposePreStartHook[] = [];
+  for (const step of written ?? []) {
+    measure({ ...inherited, ...own }, loader.budget.meter('the steps of pre_start', project.documents.at(-1)!.file));
+    // What the service sets by name wins over the files of a step.
+    const hasFiles = step.env_file || step.label_file || step.security_opt;
+    steps.push(hasFiles ? { ...step, ...(await read(extendService(inherited, step) as ComposeService)) } : step);
+  }
+  return { ...own, ...(written && { pre_start: steps }) };
 }
 
 class ProjectLoader implements ServiceFileContext {
@@ -217,14 +243,17 @@ class ProjectLoader implements ServiceFileContext {
     }
     this.documents.push(document);
     const model = mergeModels(included, modelOf(read), includes, document.replaced);
-    const source: ServiceSource = { ...scope, document, read: (name) => model.services.get(name) };
-    const services: Model['services'] = new Map();
     const inherited = this.budget.meter('the services with extends', document.file);
-    for (const name of model.services.keys()) {
-      const extended = resolveExtends(source, name, (path) => this.#open(path, environment), inherited);
-      services.set(name, withUniqueEntries(await extended.catch((thrown) => failAt(document, thrown))));
+    for (const section of workloadSections) {
+      const written = model[section];
+      const source: ServiceSource = { ...scope, document, section, read: (name) => written.get(name) };
+      model[section] = new Map();
+      for (const name of written.keys()) {
+        const extended = resolveExtends(source, name, (path) => this.#open(path, section, environment), inherited);
+        model[section].set(name, withUniqueEntries(await extended.catch((thrown) => failAt(document, thrown))));
+      }
     }
-    return { ...model, services };
+    return model;
   }
 
   /** Another project, with its own directory and variables. */
@@ -234,7 +263,7 @@ class ProjectLoader implements ServiceFileContext {
     including: readonly string[],
   ): Promise<Model> {
     const absolute = (one: string) => resolve(outer.directory, one);
-    const files = path.map(absolute);
+    const files = path.map((one) => absolute(localFile(one, ['include'])));
     const again = files.find((file) => including.includes(file));
     if (again !== undefined) throw new FieldError(['include'], `include: ${again} includes itself`);
     const directory = projectDirectory === undefined ? dirname(files[0]!) : absolute(projectDirectory);
@@ -244,18 +273,18 @@ class ProjectLoader implements ServiceFileContext {
   }
 
   /** Reads a file of which single services are extended: the others need not be valid. */
-  async #open(path: string, environment: Environment): Promise<ServiceSource> {
+  async #open(path: string, section: WorkloadSection, environment: Environment): Promise<ServiceSource> {
     const [document] = this.#parsed.get(path) ?? (await this.parse([path]));
     if (document === undefined) throw new ComposeError(`top-level object must be a mapping (${path})`);
-    const services = (document.root.services ?? {}) as Record<string, unknown>;
+    const services = (document.root[section] ?? {}) as Record<string, unknown>;
     const read = (name: string) => {
       if (!Object.hasOwn(services, name)) return undefined;
       measure(services[name], this.budget.meter('the services with extends', path));
-      const service = this.#replaceVariables(document, services[name] ?? {}, ['services', name], environment);
-      return composeService(service, this.#fieldPath(document).child('services').child(name));
+      const service = this.#replaceVariables(document, services[name] ?? {}, [section, name], environment);
+      return workloads[section](service, this.#fieldPath(document).child(section).child(name));
     };
     const folders = { directory: dirname(path), home: this.context.home };
-    return { ...folders, document, read: (name) => withPlace(document, () => read(name)) };
+    return { ...folders, document, section, read: (name) => withPlace(document, () => read(name)) };
   }
 
   #fieldPath(document: ComposeDocument): FieldPath {
@@ -293,7 +322,7 @@ class ProjectLoader implements ServiceFileContext {
       const found = variableOf(environment, name);
       meter(1, found?.length);
       if (name === 'COMPOSE_PROJECT_NAME' && (this.env[name] ?? found) !== found) note(differences.projectName, at);
-      if (name === 'PWD' && at[2] === 'volumes') this.workingDirectory = found;
+      if (name === 'PWD' && (at[2] === 'pre_start' ? at[4] : at[2]) === 'volumes') this.workingDirectory = found;
       return found;
     };
     const missing = (name: string, at: readonly string[]) => {

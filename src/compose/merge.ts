@@ -12,6 +12,7 @@ import { isMapping } from './validators.js';
 /** Told where `docker stack` would merge in another way. */
 export type OnMergeDifference = (text: string, keys: readonly string[]) => void;
 
+const isWorkload = (section?: string) => section === 'services' || section === 'jobs';
 const fileKey =
   (folder: string) =>
   ({ source, target }: ComposeFileReference) =>
@@ -98,7 +99,7 @@ class Merger {
     if (over === undefined) return base;
     if (base === undefined) return over;
     const [section, , ...below] = keys;
-    const field = section === 'services' ? below.join('.') : '';
+    const field = isWorkload(section) ? below.join('.') : '';
     if (base instanceof Map && over instanceof Map) {
       this.meter(base.size + over.size);
       const merged = new Map(base);
@@ -123,7 +124,7 @@ class Merger {
       return over;
     }
     this.meter(Object.keys(base).length);
-    const isService = keys.length === 2 && keys[0] === 'services';
+    const isService = keys.length === 2 && isWorkload(keys[0]);
     const isDeclaration = keys.length === 2 && !isService;
     const hasSource = isDeclaration && sources.some((source) => source in over);
     const merged = Object.fromEntries(Object.entries(base).filter(([name]) => !(hasSource && sources.includes(name))));

@@ -17,7 +17,8 @@ export class Notes {
 
   /** Leaves out what is about services that are not in `services`: those of a profile that is not enabled. */
   print(context: Pick<Surroundings, 'err'>, services: ReadonlyMap<string, unknown>): void {
-    const isShown = ({ keys: [section, name = ''] }: Note) => section !== 'services' || services.has(name);
+    const isShown = ({ keys: [section, name = ''] }: Note) =>
+      (section !== 'services' && section !== 'jobs') || services.has(name);
     for (const [text, all] of this.#notes) {
       const places = placesOf([...all.values()].filter(isShown));
       if (places !== '') context.err.write(`${places}: ${text}\n`);

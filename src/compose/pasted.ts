@@ -87,10 +87,10 @@ const restrictions: Restrictions = {
     throw new ComposeError(`${keys.join('.')}: ${variable} is not set${nor}; ${remedy} (${locate([document], keys)})`);
   },
 
-  checkFile(document, { include = [], services = new Map<string, WrittenService>() }) {
+  checkFile(document, { include = [], services = [], jobs = [] }) {
     if (include.length > 0)
       throw errorIn([document], ['include'], readsNoFile('paste what "shoal stack config" prints'));
-    for (const [name, service] of services) {
+    for (const [name, service] of [...services, ...jobs]) {
       if (service.extends?.file !== undefined)
         throw errorIn(
           [document],
@@ -101,7 +101,9 @@ const restrictions: Restrictions = {
   },
 
   checkMerged(project, services) {
-    const deployed = [...services].filter(([, { profiles }]) => isOfProfiles({ profiles }, requestedProfiles(project)));
+    const deployed = [...services]
+      .filter(([, { profiles }]) => isOfProfiles({ profiles }, requestedProfiles(project)))
+      .flatMap(([name, service]) => [service, ...(service.pre_start ?? [])].map((one) => [name, one] as const));
     for (const [name, service] of deployed) checkService(project, name, service);
     for (const [name, volume] of project.volumes) {
       const device = relativeDeviceOf(volume);

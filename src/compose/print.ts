@@ -37,7 +37,7 @@ const durations: ReadonlySet<string> = new Set(
 );
 /** Keys that are printed even when zero, false or empty: left out they mean something else. */
 const keptWhenEmpty: ReadonlySet<string> = new Set(
-  'replicas scale parallelism canaries retries max_attempts delay init stop_grace_period required entrypoint create_host_path enable_ipv4 priority gw_priority soft hard'.split(
+  'replicas scale parallelism canaries retries max_attempts delay init stop_grace_period required entrypoint create_host_path enable_ipv4 priority gw_priority use_service_name_alias soft hard'.split(
     ' ',
   ),
 );
@@ -102,6 +102,7 @@ function toComposeService(service: ComposeService, project: Project): unknown {
     profiles: ___,
     ulimits,
     depends_on: dependencies,
+    pre_start: steps,
     ...rest
   } = service;
   const verbatim = Object.entries(rest).filter(([key, value]) => labelledComposeKeys.includes(key) && isNested(value));
@@ -109,6 +110,7 @@ function toComposeService(service: ComposeService, project: Project): unknown {
     ...rest,
     ...(ports && { ports: (project.documents.length > 1 ? byPublished(ports) : ports).map(toComposePort) }),
     ...(hosts && { extra_hosts: hosts.map(([host, address]) => `${host}:${address}`) }),
+    ...(steps?.length && { pre_start: new Verbatim(steps.map((step) => toComposeService(step, project))) }),
     ...(build && { build: withAbsoluteContext(build, project) }),
     ...Object.fromEntries(verbatim.map(([key, value]) => [key, new Verbatim(value)])),
     ...(dependencies && {

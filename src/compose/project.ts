@@ -9,7 +9,7 @@ import type { Folders } from './surroundings.js';
 
 /** The compose files of a stack, merged. Its `directory` is that of the first file. */
 export interface Project extends Folders {
-  /** `environment` holds the variables of `env_file` too. */
+  /** With the top-level jobs. `environment` holds the variables of `env_file` too. */
   services: Map<string, ComposeService>;
   networks: Map<string, ComposeNetwork>;
   volumes: Map<string, ComposeVolume>;
@@ -28,12 +28,15 @@ export interface Project extends Folders {
   workingDirectory?: string | undefined;
 }
 
+/** `~bob` is an ordinary name, as in Compose: the homes of other users are not looked up. */
+const homePath = /^~(?:$|[/\\])/;
+
 /** Also true of a path with a drive letter, which can only be one of the client. */
-export const isRelativePath = (path: string): boolean => !/^[/~]/.test(path);
+export const isRelativePath = (path: string): boolean => !path.startsWith('/') && !homePath.test(path);
 
 /** Resolves a path relative to the project; `~` is the home directory of the user. */
 export function resolveProjectPath(path: string, { directory, home }: Folders): string {
-  if (path.startsWith('~')) return join(home, path.slice(1), '.');
+  if (homePath.test(path)) return join(home, path.slice(1), '.');
   return resolve(directory, path);
 }
 

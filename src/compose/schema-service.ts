@@ -1,12 +1,13 @@
 import { labelledComposeKeys } from '../model/service/container-options/compose-labels.js';
 import { command, splitCommand } from './command-words.js';
-import { build, hosts, ignoredField, resourceLimit } from './schema-build.js';
+import { build, hosts, ignoredField } from './schema-build.js';
 import { bytes, cpus, deploy, duration, healthcheck } from './schema-deploy.js';
 import { mounts, ports, tmpfsMounts } from './short-syntax.js';
 import { serviceReplacements, silentKeys } from './unsupported.js';
 import {
   anything,
   array,
+  bigInteger,
   boolean,
   type FieldPath,
   fileMode,
@@ -25,6 +26,7 @@ import {
   stringOrNumber,
   transform,
   type Validator,
+  wordOf,
 } from './validators.js';
 
 // The schema of a service: compose file version 3, and the parts of the Compose Specification that apply to a cluster.
@@ -55,6 +57,7 @@ const attachment = optional(
     link_local_ips: array(string),
     mac_address: string,
     priority: integer,
+    use_service_name_alias: boolean,
   }),
 );
 export type ComposeNetworkAttachment = Infer<typeof attachment>;
@@ -74,12 +77,9 @@ export interface Dependency {
 const conditions = ['service_started', 'service_healthy', 'service_completed_successfully'] as const;
 type Condition = (typeof conditions)[number];
 
-const condition: Validator<Condition> = transform(string, (name, fieldPath) => {
-  const known = conditions.find((one) => one === name);
-  if (known === undefined) throw invalid(fieldPath, `must be one of ${conditions.join(', ')}`);
-  return known;
-});
-const dependency = object({ condition, restart: boolean, required: boolean }) as Validator<Partial<Dependency>>;
+const dependency = object({ condition: wordOf(conditions), restart: boolean, required: boolean }) as Validator<
+  Partial<Dependency>
+>;
 
 /** The short form, and the defaults of the long one. */
 export const startedFirst: Dependency = { condition: 'service_started', required: true, restart: false };
@@ -130,17 +130,11 @@ const extended = shortOrLong(
   }>,
 );
 
-/** A container that runs to its end before the service's own starts. */
-const preStartHook = object({
-  command,
-  image: string,
-  user: stringOrNumber,
-  privileged: boolean,
-  working_dir: string,
-  environment: nullableKeyValues(),
-  per_replica: boolean,
-});
-export type ComposePreStartHook = Infer<typeof preStartHook>;
+/** A later file may set one of the two; the conversion asks for both. */
+const resourceLimit = shortOrLong(
+  transform(bigInteger, (both) => ({ soft: both, hard: both })),
+  object({ soft: bigInteger, hard: bigInteger }) as Validator<{ soft: bigint; hard: bigint }>,
+);
 
 /** Hooks stay as they are written, where their label means the same by that. */
 const hooks: Validator<unknown[]> = array((value, fieldPath) => {
@@ -156,23 +150,21 @@ const hooks: Validator<unknown[]> = array((value, fieldPath) => {
 });
 
 /** Keys whose values become labels; those are validated when the service is converted. */
-const labelledKeys = [...labelledComposeKeys, 'cpu_count', 'cpu_percent'];
+const labelledKeys = [...labelledComposeKeys, 'cpu_count', 'cpu_percent'].filter(
+  (key) => key !== 'post_start' && key !== 'pre_stop',
+);
 
-export const serviceFields = {
-  ...Object.fromEntries(silentKeys.map((key) => [key, anything])),
+/** What services, jobs and steps of `pre_start` have. */
+export const containerFields = {
   ...Object.fromEntries(labelledKeys.map((key) => [key, plainValue])),
   annotations: transform(keyValues(), (pairs) => Object.fromEntries(pairs)),
-  build,
   cgroupns_mode: string,
   cap_add: array(string),
   cap_drop: array(string),
   command,
   configs: array(fileReference),
-  container_name: string,
   cpus,
   credential_spec: object({ config: string, file: string, registry: string }),
-  depends_on: dependencies,
-  deploy,
   dns: transform(stringOrList, (servers) => servers.filter((server) => server !== '')),
   dns_opt: stringOrList,
   dns_search: stringOrList,
@@ -184,19 +176,14 @@ export const serviceFields = {
     nullableKeyValues(),
     (variables) => new Map([...variables].filter(([key, value]) => key !== '' || value !== null)),
   ),
-  extends: extended,
-  expose: plainValue,
-  external_links: array(string),
   extra_hosts: hosts,
   group_add: array(stringOrNumber),
-  healthcheck,
   hostname: string,
   image: string,
   init: boolean,
   isolation: string,
   label_file: stringOrList,
   labels: keyValues(),
-  links: array(string),
   logging: object({ driver: string, options: keyValues() }),
   mem_limit: bytes,
   mem_reservation: bytes,
@@ -207,26 +194,17 @@ export const serviceFields = {
   oom_score_adj: integer,
   pids_limit: integer,
   platform: string,
-  ports,
-  post_start: shortOrLong(plainValue, hooks),
-  pre_start: array(preStartHook),
-  pre_stop: shortOrLong(plainValue, hooks),
   privileged: boolean,
-  profiles: array(string),
   pull_policy: string,
   pull_refresh_after: duration,
   read_only: boolean,
-  restart,
-  scale: integer,
   secrets: array(fileReference),
   security_opt: array(string),
   shm_size: bytes,
-  stdin_open: boolean,
   stop_grace_period: duration,
   stop_signal: string,
   sysctls: keyValues(),
   tmpfs: tmpfsMounts,
-  tty: boolean,
   ulimits: mapping(resourceLimit),
   user: stringOrNumber,
   volume_driver: string,
@@ -234,6 +212,54 @@ export const serviceFields = {
   volumes_from: array(string),
   working_dir: string,
 };
+
+/** What services and jobs have. */
+const workloadFields = {
+  build,
+  depends_on: dependencies,
+  expose: plainValue,
+  extends: extended,
+  healthcheck,
+  ports,
+  profiles: array(string),
+  stdin_open: boolean,
+  tty: boolean,
+};
+
+/** A container that runs to its end before the service's own starts. */
+const preStartHook = object({ ...containerFields, per_replica: boolean }, { replacements: serviceReplacements });
+export type ComposePreStartHook = Infer<typeof preStartHook>;
+
+export const serviceFields = {
+  ...containerFields,
+  ...workloadFields,
+  ...Object.fromEntries(silentKeys.map((key) => [key, anything])),
+  container_name: string,
+  deploy,
+  external_links: array(string),
+  links: array(string),
+  post_start: shortOrLong(plainValue, hooks),
+  pre_start: array(preStartHook),
+  pre_stop: shortOrLong(plainValue, hooks),
+  restart,
+  scale: integer,
+};
+
+const longSchedule = object(
+  { cron: string, timezone: string, concurrency: wordOf(['forbid', 'queue']), missed_fires: wordOf(['one', 'skip']) },
+  { required: ['cron'] },
+);
+const schedule = shortOrLong(
+  transform(string, (cron): Infer<typeof longSchedule> => ({ cron })),
+  longSchedule,
+);
+
+export const composeJob = object(
+  { ...containerFields, ...workloadFields, triggers: object({ manual: boolean, schedule: array(schedule) }) },
+  { replacements: serviceReplacements },
+);
+/** A top-level job as one file has it. */
+export type WrittenJob = Infer<typeof composeJob>;
 
 export const composeService = object(serviceFields, { replacements: serviceReplacements });
 /** A service as one file has it. */

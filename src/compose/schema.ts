@@ -1,9 +1,10 @@
-import { composeService, type WrittenService } from './schema-service.js';
+import { composeJob, composeService, type WrittenJob, type WrittenService } from './schema-service.js';
 import {
   anything,
   array,
   boolean,
   type Infer,
+  isMapping,
   keyValues,
   mapping,
   object,
@@ -62,6 +63,7 @@ export type ComposeFileObject = Infer<typeof storedFile>;
 /** What a file declares, or several that are merged. */
 export interface Model {
   services: Map<string, WrittenService>;
+  jobs: Map<string, WrittenJob>;
   networks: Map<string, ComposeNetwork>;
   volumes: Map<string, ComposeVolume>;
   secrets: Map<string, ComposeFileObject>;
@@ -90,21 +92,28 @@ const include: Validator<Include> = shortOrLong(
   ) as Validator<Include>,
 );
 
+/** The sections whose entries run containers, with the schema of an entry. */
+export const workloads = { services: composeService, jobs: composeJob };
+export type WorkloadSection = keyof typeof workloads;
+export const workloadSections = Object.keys(workloads) as WorkloadSection[];
+
 /** Extensions may stand among the services, where they are not one themselves. */
-const services: Validator<Map<string, WrittenService>> = (value, fieldPath) => {
-  const read = mapping((service, at) => composeService(service ?? {}, at));
-  if (typeof value !== 'object' || value === null) return read(value, fieldPath);
-  const isExtension = ([name, service]: [string, unknown]) =>
-    name.startsWith('x-') && !['image', 'build', 'extends'].some((key) => key in Object(service));
-  const entries = Object.entries(value).filter((entry) => !isExtension(entry));
-  return read(Array.isArray(value) ? value : Object.fromEntries(entries), fieldPath);
-};
+const withoutExtensions =
+  <T>(entry: Validator<T>): Validator<Map<string, T>> =>
+  (value, fieldPath) => {
+    const read = mapping((service, at) => entry(service ?? {}, at));
+    if (!isMapping(value)) return read(value, fieldPath);
+    const isExtension = ([name, service]: [string, unknown]) =>
+      name.startsWith('x-') && !['image', 'build', 'extends'].some((key) => key in Object(service));
+    return read(Object.fromEntries(Object.entries(value).filter((one) => !isExtension(one))), fieldPath);
+  };
 
 export const composeFile = object({
   version: anything,
   name: string,
   include: array(include),
-  services,
+  services: withoutExtensions(composeService),
+  jobs: withoutExtensions(composeJob),
   networks: named(network),
   volumes: named(volume),
   secrets: named(storedFile),
@@ -116,10 +125,11 @@ export const composeFile = object({
 export function modelOf(read: ReturnType<typeof composeFile>): Model {
   const {
     services = new Map(),
+    jobs = new Map(),
     networks = new Map(),
     volumes = new Map(),
     secrets = new Map(),
     configs = new Map(),
   } = read;
-  return { services, networks, volumes, secrets, configs };
+  return { services, jobs, networks, volumes, secrets, configs };
 }

@@ -21,6 +21,7 @@ import {
   stringOrNumber,
   transform,
   type Validator,
+  wordOf,
 } from './validators.js';
 
 // Ports and mounts, each in short and long syntax.
@@ -98,12 +99,7 @@ const selinux: Validator<string> = (value, fieldPath) => {
   return option;
 };
 
-const recursive: Validator<string> = (value, fieldPath) => {
-  const option = string(value, fieldPath);
-  const known = Object.keys(bindRecursions);
-  if (!known.includes(option)) throw invalid(fieldPath, `must be one of ${known.join(', ')}`);
-  return option;
-};
+const recursive = wordOf(Object.keys(bindRecursions));
 
 /** Parses short volume syntax: `/target`, `source:/target` or `source:/target:options`. */
 function shortMount(line: string, fieldPath: FieldPath): ComposeMount {

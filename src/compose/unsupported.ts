@@ -7,5 +7,6 @@ export const silentKeys = ['attach', 'develop'] as const;
 export const serviceReplacements: Readonly<Record<string, string>> = {
   models: 'run the model as a service, and pass its address in environment',
   provider: 'run what it provides as a service, or outside of the cluster',
+  umask: `set it in the entrypoint, as with sh -c 'umask 027 && exec PROGRAM'`,
   use_api_socket: 'mount /var/run/docker.sock, and run the service on managers (deploy.placement.constraints)',
 };

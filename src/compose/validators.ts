@@ -147,6 +147,14 @@ function toText(value: unknown, fieldPath: FieldPath, expected: string): string 
   return parsed.text;
 }
 
+export function wordOf<Word extends string>(words: readonly Word[]): Validator<Word> {
+  return (value, fieldPath) => {
+    const word = string(value, fieldPath) as Word;
+    if (!words.includes(word)) throw invalid(fieldPath, `must be one of ${words.join(', ')}`);
+    return word;
+  };
+}
+
 export const stringOrNumber: Validator<string> = (value, fieldPath) => toText(value, fieldPath, 'a string or number');
 
 export const anything: Validator<unknown> = (value) => value;

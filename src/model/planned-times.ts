@@ -15,7 +15,7 @@ export interface PlannedTimes {
  * `TZ=Europe/Berlin` in front of it sets its time zone. Throws an Error that says what is wrong.
  */
 export function parseSchedule(text: string, timezone: string): PlannedTimes {
-  const [, ownZone, expression = ''] = /^\s*(?:(?:CRON_)?TZ=(\S+)\s+)?(.*?)\s*$/s.exec(text) ?? [];
+  const [, ownZone, expression = ''] = /^(?:(?:CRON_)?TZ=(\S+)\s+)?(.*)$/s.exec(text.trim()) ?? [];
   const every = /^@every\s+(.+)$/.exec(expression);
   if (every !== null) return everyPeriod(every[1]!);
   const zone = parseTimezone(ownZone ?? timezone);

@@ -13,7 +13,9 @@ import {
   isNamed,
   projectOf,
   schemaExamples,
+  schemaKeys,
 } from '../helpers/compose-judge/schema-examples.js';
+import { keysIn, specificationExamples } from '../helpers/compose-judge/specification.js';
 import { useProgram } from '../helpers/real-programs/programs.js';
 import { firstSeed, itInFull, scaled } from '../helpers/seeds.js';
 
@@ -48,6 +50,13 @@ describe('compose files, beside Docker Compose', function () {
     }
     assert.deepEqual(wrong, []);
     assert.ok(alike > projects * 0.7, `only ${alike} of ${projects} projects are valid`);
+  });
+
+  it('have no key in its schema that our examples of the specification lack', () => {
+    const ours = new Set(specificationExamples.flatMap((example) => [...keysIn(example)]).map(({ name }) => name));
+    const theirs = schemaKeys(compose);
+    assert.ok(theirs.size > 300, `the schema has only ${theirs.size} keys`);
+    assert.deepEqual([...theirs.difference(ours)], []);
   });
 
   itInFull('are read alike for each key and type of its schema', async () => {

@@ -1,5 +1,5 @@
 import type { ServiceSpec } from '../../model/api-types.js';
-import { errorAt, unsetHint } from '../document.js';
+import { errorAt, errorIn, unsetHint } from '../document.js';
 import { readReferencedFile } from '../environment.js';
 import { ComposeError } from '../errors.js';
 import { variableOf } from '../interpolate.js';
@@ -15,7 +15,6 @@ export interface FileSpec {
   Name: string;
   Labels: Record<string, string>;
   Data?: string;
-  Driver?: { Name: string; Options?: Record<string, string> };
   Templating?: { Name: string };
 }
 
@@ -25,7 +24,8 @@ const readableByAll = 0o444;
 export function withoutBuildSecrets(project: Project, selected: Project): Project {
   const services = [...selected.services.values()];
   const ofBuilds = new Set(services.flatMap(({ build }) => build?.secrets ?? []).map(({ source }) => source));
-  const ofServices = new Set(services.flatMap(({ secrets = [] }) => secrets).map(({ source }) => source));
+  const containers = services.flatMap((service) => [service, ...(service.pre_start ?? [])]);
+  const ofServices = new Set(containers.flatMap(({ secrets = [] }) => secrets).map(({ source }) => source));
   const isStored = ([key]: readonly [string, unknown]) => ofServices.has(key) || !ofBuilds.has(key);
   return { ...project, secrets: new Map([...project.secrets].filter(isStored)) };
 }
@@ -41,23 +41,23 @@ export async function convertFiles(
   const used = usedKeys(project, kind);
   for (const [key, declared] of project[`${kind}s`]) {
     if (isExternal(declared)) continue;
-    const { driver, driver_opts, template_driver } = declared;
-    const spec: FileSpec = { Name: objectName(stack, key, declared), Labels: stackLabels(stack, declared.labels) };
+    const { driver, template_driver } = declared;
     if (driver) {
-      spec.Driver = { Name: driver, ...(driver_opts ? { Options: Object.fromEntries(driver_opts) } : {}) };
-    } else {
-      const content = await readStorableContent(context, project, kind, key).catch((thrown) => {
-        // Compose does not look at what no service uses, such as the secrets of other profiles.
-        if (!(thrown instanceof ComposeError) || used.has(key)) throw thrown;
-        noteDifference(
-          project,
-          [`${kind}s`, key],
-          `this ${kind} is skipped because no service uses it: ${thrown.message}`,
-        );
-      });
-      if (content === undefined) continue;
-      spec.Data = content.toString('base64');
+      const text = `drivers are not supported; give the ${kind} a file or environment, or create it and write external: true`;
+      throw errorIn(project.documents, [`${kind}s`, key, 'driver'], text);
     }
+    const content = await readStorableContent(context, project, kind, key).catch((thrown) => {
+      // Compose does not look at what no service uses, such as the secrets of other profiles.
+      if (!(thrown instanceof ComposeError) || used.has(key)) throw thrown;
+      noteDifference(
+        project,
+        [`${kind}s`, key],
+        `this ${kind} is skipped because no service uses it: ${thrown.message}`,
+      );
+    });
+    if (content === undefined) continue;
+    const [Name, Labels] = [objectName(stack, key, declared), stackLabels(stack, declared.labels)];
+    const spec: FileSpec = { Name, Labels, Data: content.toString('base64') };
     if (template_driver) spec.Templating = { Name: template_driver };
     found.push([key, spec]);
   }

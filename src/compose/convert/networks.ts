@@ -148,7 +148,7 @@ function furtherAliases(project: Project, name: string, { container_name: contai
   );
 }
 
-/** The service's networks sorted by name. On each of them the service's key is an alias. */
+/** The service's networks sorted by name. On each of them the service's key is an alias, unless the file turns that off. */
 export function convertAttachments(
   stack: string,
   project: Project,
@@ -166,11 +166,12 @@ export function convertAttachments(
   const further = furtherAliases(project, name, service);
   const found = [...networks].map(([key, attachment]): NetworkAttachmentConfig => {
     const Target = objectName(stack, key, declared(project, name, key));
+    const own = attachment?.use_service_name_alias === false ? [] : [name];
     return {
       Target,
       ...(nodeNetworks.includes(Target)
         ? {}
-        : { Aliases: [...new Set([...(attachment?.aliases ?? []), name, ...further])] }),
+        : { Aliases: [...new Set([...(attachment?.aliases ?? []), ...own, ...further])] }),
       ...(attachment?.driver_opts ? { DriverOpts: Object.fromEntries(attachment.driver_opts) } : {}),
     };
   });

@@ -39,7 +39,7 @@ export async function planStack(
   checkServiceNames(stack, project);
   const ordered = inOrderOfStart(project);
   const specs = new Map<string, ServiceSpec>();
-  // The jobs of `pre_start` come last: they have no lines of their own, and a mistake is reported for their service.
+  // The jobs of `pre_start` come last: a mistake that they inherit is reported for their service.
   const isJob = (name: string) => Number(isPreStartJob(project, name));
   for (const [name, service] of [...project.services].sort(([a], [b]) => isJob(a) - isJob(b))) {
     const spec = convertService(stack, project, [name, service]);

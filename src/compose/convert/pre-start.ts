@@ -1,6 +1,8 @@
 import { errorIn } from '../document.js';
+import { withInherited } from '../environment.js';
+import { extendService, withUniqueEntries } from '../merge.js';
 import { noteDifference, type Project } from '../project.js';
-import type { ComposePreStartHook, ComposeService, Dependency } from '../schema-service.js';
+import { type ComposePreStartHook, type ComposeService, containerFields, type Dependency } from '../schema-service.js';
 
 const completed: Dependency = { condition: 'service_completed_successfully', required: true, restart: false };
 
@@ -35,14 +37,14 @@ export function withPreStartJobs(project: Project): Project {
 
 /** Whether `withPreStartJobs` has made the service. */
 export function isPreStartJob({ documents }: Project, key: string): boolean {
-  return /-pre-start-\d+$/.test(key) && documents.every((document) => document.find(['services', key]).depth < 2);
+  return documents.some((document) => document.writtenKeys(['services', key])[2] === 'pre_start');
 }
 
 function checkStep(project: Project, name: string, at: number, key: string, service: ComposeService): void {
   const keys = ['services', name, 'pre_start', String(at)];
-  const refuse = (what: string) => errorIn(project.documents, keys, what);
+  const refuse = (what: string, ...below: string[]) => errorIn(project.documents, [...keys, ...below], what);
   if (project.services.get(name)!.pre_start![at]!.per_replica)
-    throw refuse('per_replica is not supported, as in Docker Compose; remove it, or do the step in the entrypoint');
+    throw refuse('not supported, as in Docker Compose; remove it, or do the step in the entrypoint', 'per_replica');
   if (project.services.has(key)) throw refuse(`the step becomes the job ${key}; give that service another name`);
   const mounts = service.volumes ?? [];
   const anonymous = mounts.find(({ type = 'volume', source }) => type === 'volume' && !source);
@@ -56,29 +58,33 @@ function checkStep(project: Project, name: string, at: number, key: string, serv
   }
 }
 
-/** What Compose gives a step: the service's mounts, networks and variables, but neither its entry point nor its user or folder. */
+/**
+ * A step inherits the keys that it could have itself, and is merged into them like a later file. It runs beside the service's previous version, and so
+ * gets none of the names, addresses and routes by which that is reached.
+ */
 function jobOf(
-  { environment: inherited }: Project,
+  project: Project,
   service: ComposeService,
-  step: ComposePreStartHook,
+  { per_replica: _, ...step }: ComposePreStartHook,
 ): ComposeService {
-  const { image, build, pull_policy, platform, profiles, secrets, configs, volumes, volume_driver, volumes_from } =
-    service;
+  const { build, profiles, networks } = service;
   const { mode, placement, replicas = service.scale } = service.deploy ?? {};
-  const variables = [...(step.environment ?? [])].map(
-    ([key, value]) => [key, value ?? inherited[key] ?? null] as const,
-  );
+  const inherited: ComposeService = {
+    ...Object.fromEntries(
+      Object.entries(service).filter(
+        ([key]) => Object.hasOwn(containerFields, key) && !/^(?:hostname|mac_address)$/.test(key),
+      ),
+    ),
+    networks: networks && new Map(networks.keys().map((key) => [key, undefined])),
+  };
+  if (step.image && build) delete inherited.pull_policy; // it is about the built image
+  const environment = step.environment && withInherited(step.environment, project.environment);
+  const { labels = [], ...merged } = withUniqueEntries(extendService(inherited, { ...step, environment }));
   return {
-    ...(step.image ? { image: step.image } : { image, build, pull_policy }),
-    ...{ platform, profiles, secrets, configs, volumes, volume_driver, volumes_from },
-    ...(step.privileged && { privileged: true }),
-    command: step.command,
-    user: step.user,
-    working_dir: step.working_dir,
-    environment: new Map([...(service.environment ?? []), ...variables]),
-    network_mode: service.network_mode,
-    // Without the service's aliases and addresses.
-    networks: service.networks && new Map([...service.networks.keys()].map((key) => [key, undefined])),
+    ...(merged as ComposeService),
+    ...(!step.image && { image: service.image, build }),
+    labels: new Map([...labels].filter(([name]) => !/^(?:shoal|traefik)\./i.test(name))),
+    profiles,
     restart: 'no',
     deploy: { placement, ...(mode?.startsWith('global') ? { mode: 'global' } : replicas === 0 && { replicas }) },
   };

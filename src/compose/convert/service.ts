@@ -36,6 +36,7 @@ export function convertService(
   [name, service]: readonly [string, ComposeService],
 ): ServiceSpec {
   const image = imageNameOf(stack, project, name, service);
+  checkResourceLimits(project, name, service);
   const becomesJob = referencesOf(project).awaited.has(name) && !service.deploy?.mode?.endsWith('-job');
   const deploy: Deploy = becomesJob ? withJobMode(service) : (service.deploy ?? {});
   const refuse: Refuse = (what, ...keys) =>
@@ -101,6 +102,14 @@ function imageNameOf(stack: string, project: Project, name: string, { image, bui
   if (build !== undefined) return builtImageName(stack, name);
   const keys = ['services', name, 'image'];
   throw errorAt(project.documents, keys, `invalid image reference for service ${name}: no image specified`);
+}
+
+/** Single files, and steps of `pre_start`, may have one of the two values. */
+function checkResourceLimits({ documents }: Project, name: string, { ulimits = new Map() }: ComposeService): void {
+  for (const [resource, limit] of ulimits) {
+    const [keys, missing] = [['services', name, 'ulimits', resource], ['soft', 'hard'].find((key) => !(key in limit))];
+    if (missing !== undefined) throw errorAt(documents, keys, `${keys.join('.')} ${missing} is required`);
+  }
 }
 
 /** Of a service that others wait for to complete. */

@@ -5,9 +5,9 @@ export const buildLabel = 'shoal.build';
 export function normaliseImageName(image: string): string {
   if (image === '' || /^[0-9a-f]{64}$/.test(image)) return image; // an image ID
   const onDockerHub = image.replace(/^(?:index\.)?docker\.io\/(?=[^/])/, '');
-  const isRegistry = /^(?:localhost|[^/]*[.:][^/]*)\//.test(onDockerHub); // its registry must stay, or the first component would be taken for one
+  const isRegistry = /^(?:localhost|[^/.:]*[.:][^/]*)\//.test(onDockerHub); // its registry must stay, or the first component would be taken for one
   const short = isRegistry ? image : onDockerHub.replace(/^library\/(?=[^/]+$)/, '');
-  return short.includes('@') || /:[^/]*$/.test(short) ? short : `${short}:latest`;
+  return short.includes('@') || /:[^/:]*$/.test(short) ? short : `${short}:latest`;
 }
 
 /** The registry that engines pull an image from: `docker.io` unless its name begins with a host. */

@@ -8,12 +8,15 @@ import { isJob } from './service-mode.js';
 
 const parseDeadline = durationFrom('1ns', 'a duration such as 10m, which must be more than 0');
 
+/** The schedule of a job that runs only when it is asked to. */
+export const manualSchedule = 'manual';
+
 /** The labels by which a service runs at planned times. */
 export const scheduleLabels = labelGroup('times', {
   // validation.ts checks the expression, as that needs a package.
   times: labelRow('shoal.schedule', String, {
     flag: 'schedule',
-    help: 'Run the service as a job on a cron schedule, such as "0 3 * * *" or "@every 1h"',
+    help: 'Run the service as a job on a cron schedule, such as "0 3 * * *" or "@every 1h", or only on request ("manual")',
     example: '0 3 * * *',
     guide: 'schedules.md',
   }),

@@ -3,7 +3,7 @@ import { type PlannedTimes, parseSchedule } from '../planned-times.js';
 import type { Service, ServiceSpec } from '../types.js';
 import { quotedValue } from '../validate/check.js';
 import { cronjobLabels } from './cronjob.js';
-import { isScheduledJob, type OverlapRule, scheduleLabels } from './schedule-labels.js';
+import { isScheduledJob, manualSchedule, type OverlapRule, scheduleLabels } from './schedule-labels.js';
 import { isJob } from './service-mode.js';
 
 /** When a service runs, and how. */
@@ -48,10 +48,17 @@ function parseLabels(spec: ServiceSpec, toolZone: string): ServiceSchedule | und
   }
 }
 
+/** The times of a service with `shoal.schedule`. Throws an Error that says what is wrong. */
+export function plannedTimesOf(labels: Labels): PlannedTimes {
+  const text = scheduleLabels.times.read(labels)!;
+  if (text === manualSchedule) return { next: () => undefined, latest: () => undefined };
+  return parseSchedule(text, scheduleLabels.timezone.read(labels));
+}
+
 function parseOwnLabels(labels: Labels): ServiceSchedule {
-  const { times, timezone, overlap, deadline, suspend } = scheduleLabels;
+  const { timezone, overlap, deadline, suspend } = scheduleLabels;
   return {
-    times: parseSchedule(times.read(labels)!, timezone.read(labels)),
+    times: plannedTimesOf(labels),
     timezone: timezone.read(labels),
     overlap: overlap.read(labels),
     deadline_ms: deadline.read(labels) ?? Number.POSITIVE_INFINITY,

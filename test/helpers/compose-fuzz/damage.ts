@@ -1,8 +1,8 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: variables of compose files look like those of templates
 import { Dice } from '../compose-judge/dice.js';
+import type { Files } from '../compose-judge/in-memory.js';
 import { generateProject } from '../compose-judge/projects.js';
 import { envFile, template } from '../compose-judge/texts.js';
-import type { Files } from './shapes.js';
 
 /** What has a meaning in YAML, in variables, in env files, or in the short forms of values. */
 const pieces = [

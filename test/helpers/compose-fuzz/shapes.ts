@@ -1,7 +1,6 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: variables of compose files look like those of templates
 
-/** Files by their path; `compose.yml` is read. */
-export type Files = Readonly<Record<string, string>>;
+import type { Files } from '../compose-judge/in-memory.js';
 
 const times = (count: number, make: (at: number) => string, separator = '\n') =>
   Array.from({ length: count }, (_, at) => make(at + 1)).join(separator);
@@ -34,6 +33,8 @@ export const shapes: Readonly<Record<string, readonly [() => Files, RegExp?]>> =
   'long lists that are merged': [
     () => compose(times(2, (file) => web(`group_add: [${times(15_000, (at) => `g${file}${at}`, ',')}]`), '---\n')),
   ],
+  'a command with many open substitutions': [() => compose(web(`command: "${'$$('.repeat(200_000)}"`))],
+  'an image with many colons': [() => compose(`services: {web: {image: "${':'.repeat(200_000)}/a"}}`), /invalid image/],
   'many empty lines': [() => compose(`${web('tty: true')}${'\n'.repeat(200_000)}`)],
   'many variables in a value': [() => inValue('${B:-b}'.repeat(20_000))],
   'many variables with empty braces': [() => inValue('${B:-{}}'.repeat(20_000))],
@@ -68,6 +69,10 @@ export const shapes: Readonly<Record<string, readonly [() => Files, RegExp?]>> =
   'a large service that many extend': [
     () => compose(`${manyServices(1000, () => 'extends: base')}  base: {image: i, labels: ${manyKeys(5000)}}`),
     /extends expand to more than 1000000 values.* \(compose\.yml\)$/,
+  ],
+  'many steps of a large service': [
+    () => compose(web(`labels: ${manyKeys(5000)}, pre_start: [${'{},'.repeat(5000)}]`)),
+    /steps of pre_start expand to more than 1000000 values.* \(compose\.yml\)$/,
   ],
   'a long chain of dependencies': [
     () => compose(manyServices(2000, (at) => `depends_on: [s${(at + 1) % 2001}]`)),

@@ -277,6 +277,9 @@ const merging = [
     { read_only: false },
     { note: ['emptyOverrides', 'b.yml:3'] },
   ),
+  reads('one value of a limit is replaced', ['ulimits: {nofile: {soft: 1, hard: 2}}', 'ulimits: {nofile: {hard: 3}}'], {
+    'ulimits/nofile': { soft: 1n, hard: 3n },
+  }),
   reads('no replicas need no note', ['deploy: {replicas: 2}', 'deploy: {replicas: 0}'], { 'deploy/replicas': 0 }),
   reads(
     'the test of a health check replaces',

@@ -62,12 +62,27 @@ const companions: readonly (readonly [RegExp, (key: string) => object])[] = [
 
 export const exampleFiles = { 'a.env': 'A=a\n', 'other.yml': 'services: {other: {image: i}}\n' };
 
-export function schemaExamples(compose: string): Example[] {
+function schemaOf(compose: string): any {
   const program = readFileSync(compose);
   const id = program.indexOf('"$id": "compose_spec.json"');
-  const schema = JSON.parse(
-    program.subarray(program.lastIndexOf('{\n', id), program.indexOf('\n}\n', id) + 2).toString(),
-  );
+  return JSON.parse(program.subarray(program.lastIndexOf('{\n', id), program.indexOf('\n}\n', id) + 2).toString());
+}
+
+/** The names of all keys, such as `services.*.ports.target`. */
+export function schemaKeys(compose: string): Set<string> {
+  const schema = schemaOf(compose);
+  function* keysBelow(node: any, names: string[]): Generator<string> {
+    const parts = [schema.$defs[node.$ref?.split('/').at(-1)], node.items, node.oneOf, node.allOf].flat();
+    for (const part of parts.filter(Boolean)) yield* keysBelow(part, names);
+    for (const [key, part] of Object.entries(node.properties ?? {}))
+      yield* [[...names, key].join('.'), ...keysBelow(part, [...names, key])];
+    for (const part of Object.values(node.patternProperties ?? {})) yield* keysBelow(part, [...names, '*']);
+  }
+  return new Set(keysBelow(schema, []));
+}
+
+export function schemaExamples(compose: string): Example[] {
+  const schema = schemaOf(compose);
 
   function* examples(node: any, path: string): Generator<[string, unknown]> {
     const below = (key: string) => (path === '' ? key : `${path}.${key}`);

@@ -126,8 +126,8 @@ describe('what becomes of a compose file', () => {
         return [Image, Command, Args, User, Env, Mounts[0]?.Source];
       }),
       [
-        ['web:latest', [], ['migrate'], '', ['A=a', 'B=step'], 's_data'],
-        ['tools:latest', [], [], '7', ['A=a', 'B=b'], 's_data'],
+        ['web:latest', ['serve'], ['migrate'], 'app', ['A=a', 'B=step'], 's_data'],
+        ['tools:latest', ['serve'], [], '7', ['A=a', 'B=b'], 's_data'],
       ],
     );
     assert.deepEqual([first.Mode?.ReplicatedJob?.TotalCompletions, first.EndpointSpec?.Ports], [1, []]);
@@ -151,7 +151,7 @@ describe('what becomes of a compose file', () => {
   });
 
   it('refuses steps that cannot be jobs, with line and remedy', async () => {
-    assert.match((await deploy('pre_start: [{per_replica: true}]')).err, /per_replica .*remove it.*c.yml:2/);
+    assert.match((await deploy('pre_start: [{per_replica: true}]')).err, /per_replica: .*remove it.*c.yml:2/);
     assert.match((await deploy('pre_start: [{}], volumes: [/a]')).err, /anonymous volume \/a; name it.*c.yml:2/);
     assert.match((await deploy('pre_start: [{}], volumes: ["no:/a"]')).err, /service web: undefined volume.*c.yml:2/);
     assert.deepEqual(names(), []);

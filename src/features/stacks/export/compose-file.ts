@@ -242,7 +242,8 @@ function describeNetworks(view: View, stack: string, spec: ServiceSpec, { networ
     const key = declare(networks, stack, describeNetwork(stack, network));
     // The key is added as the last alias; in another order the tasks would be replaced.
     const aliases = Aliases.at(-1) === service ? Aliases.slice(0, -1) : Aliases;
-    return [[key, { aliases, driver_opts: pairs(DriverOpts) }]];
+    const lacksName = spec.Labels[stackLabel] === stack && !Aliases.includes(service);
+    return [[key, { aliases, ...(lacksName && { use_service_name_alias: false }), driver_opts: pairs(DriverOpts) }]];
   });
   const withOptions = used.map(([key, options]) => [key, withoutEmpty(options) ?? null] as const);
   const areBare = withOptions.every(([, options]) => options === null);
