@@ -27,12 +27,17 @@ export class LaptopUser {
     return [...output.matchAll(/^ {2}\$ (.*)/gm)].map(([, suggested]) => suggested!);
   }
 
-  /** On a terminal. Types each value of `answers` once its key has appeared. */
-  converse(command: string, answers: Record<string, string>, exitCode = 0): Promise<string> {
-    const typing = Object.entries({ ...answers, 'Script done': '' }).map(
-      ([prompt, keys]) =>
-        `until grep -qsF -e ${quoteShellWord(prompt)} -e 'Script done' screen; do sleep 0.1; done; printf ${quoteShellWord(keys)};`,
-    );
+  /** On a terminal. Types the keys of each answer once its prompt has appeared; a repeated prompt must appear again. */
+  converse(
+    command: string,
+    answers: readonly (readonly [prompt: string, keys: string])[],
+    exitCode = 0,
+  ): Promise<string> {
+    const typing = [...answers, ['Script done', ''] as const].map(([prompt, keys], at) => {
+      const earlier = answers.slice(0, at).filter(([one]) => one === prompt).length;
+      const hasAppeared = `[ "$(cat screen 2>/dev/null | grep -cF -e ${quoteShellWord(prompt)})" -gt ${earlier} ]`;
+      return `until ${hasAppeared} || grep -qs 'Script done' screen; do sleep 0.1; done; printf ${quoteShellWord(keys)};`;
+    });
     return this.type(
       `rm -f screen; { ${typing.join(' ')} } | script -qefc ${quoteShellWord(`exec ${command}`)} screen`,
       exitCode,

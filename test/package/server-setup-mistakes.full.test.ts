@@ -11,6 +11,7 @@ import { allEnded } from './machines/machine-cluster.js';
 
 const init = `shoal swarm init ssh://root@server1 ${relaxedHeartbeat}`;
 const add = 'shoal node add ssh://root@server2';
+const passwords = (...typed: string[]) => typed.map((one) => ['password for admin', `${one}\n`] as const);
 const listenOn = (port: number) => `systemd-run --unit=other -p Type=notify /usr/sbin/sshd -D -p ${port}`;
 
 describe('setup over SSH, with the usual mistakes and interruptions', function () {
@@ -84,19 +85,20 @@ describe('setup over SSH, with the usual mistakes and interruptions', function (
     await user.fail(init, /HAS CHANGED.*Fix: If you have reinstalled/s);
     await user.type('ssh-keygen -R server1');
     const [logIn] = await user.fail(init, /Host key verification failed.*\n.*Fix: .*fingerprint/);
-    await user.converse(logIn!, { 'continue connecting': 'yes\n' });
+    await user.converse(logIn!, [['continue connecting', 'yes\n']]);
   });
 
   it('explains a user without sudo, a password that nobody can type, and a wrong one', async () => {
     const command = 'shoal swarm init ssh://admin@server1';
     const [hide, restore] = moved('/usr/bin/sudo');
     await first.shell(hide);
-    await user.fail(command, /sudo: command not found\n.*Fix: Log in as root/);
+    await user.fail(command, /sudo.: No such file or directory\n.*Fix: Log in as root/);
     await first.shell(
       `${restore}; echo 'admin ALL=(ALL) ALL' >/etc/sudoers.d/admin; echo 'admin:open sesame' | chpasswd`,
     );
     await user.fail(command, /password is required\n.*Fix: .*in a terminal/);
-    assert.match(await user.converse(command, { 'password for admin': 'wrong\n' }, 1), /incorrect password/);
+    const output = await user.converse(command, passwords('wrong', 'wrong', 'wrong'), 1);
+    assert.match(output, /incorrect password/);
   });
 
   it('does not revive the state of an earlier installation', async () => {
@@ -120,7 +122,7 @@ describe('setup over SSH, with the usual mistakes and interruptions', function (
     await hold('installing', 'DPkg::Pre-Invoke', 'install -y --reinstall sudo');
     await hold('updating', 'APT::Update::Pre-Invoke', 'update');
     await lab.laptop.shell('rm /root/screen');
-    const running = user.converse(init, { 'apt is unpacking': '\x03' }, 130);
+    const running = user.converse(init, [['apt is unpacking', '\x03']], 130);
     for (const unit of ['updating', 'installing']) {
       const pid = (await first.shell(`systemctl show --value -p MainPID ${unit}`)).trim();
       await eventually(async () => void (await lab.laptop.shell(`grep 'lock, held by process ${pid} ' /root/screen`)));
@@ -133,9 +135,11 @@ describe('setup over SSH, with the usual mistakes and interruptions', function (
     assert.doesNotMatch(output, /uploading/); // an earlier attempt has done that
   });
 
-  it("continues with sudo's password, and saves a context that needs none, despite the user's own ControlMaster", async () => {
+  it("continues with sudo's password, and saves a context that needs none, despite a typo, requiretty, and the user's own ControlMaster and RemoteCommand", async () => {
     await user.type("printf 'ControlMaster auto\\nControlPath ~/.ssh/%%C\\nControlPersist 60\\n' >.ssh/config");
-    const output = await user.converse(init.replace('root', 'admin'), { 'password for admin': 'open sesame\n' });
+    await user.type("printf 'RequestTTY force\\nRemoteCommand tmux attach\\n' >>.ssh/config");
+    await first.shell("echo 'Defaults requiretty' >>/etc/sudoers.d/admin");
+    const output = await user.converse(init.replace('root', 'admin'), passwords('open sesam', 'open sesame'));
     assert.match(output, /add admin to the group docker/);
     assert.doesNotMatch(output, /sesame|with apt/);
     assert.match(await user.type('shoal node ls && rm .ssh/config'), /node1 +Ready/);
@@ -210,7 +214,7 @@ describe('setup over SSH, with the usual mistakes and interruptions', function (
     await user.type('sed -i /^server[23]/d .ssh/known_hosts');
     const answers = { "host 'server2": 'yes\n', "host 'server3": 'yes\n' };
     assert.match(
-      await user.converse(`${add} ssh://root@server3`, answers, 1),
+      await user.converse(`${add} ssh://root@server3`, Object.entries(answers), 1),
       /server2 is already in this.*server3 is already in a/s,
     );
   });

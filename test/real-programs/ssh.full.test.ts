@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
-import { mkdirSync, symlinkSync } from 'node:fs';
+import { spawn } from 'node:child_process';
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { dirname, join } from 'node:path';
+import { text as textOf } from 'node:stream/consumers';
 import { createClient } from '../../src/cli/base/client/client.js';
 import { sshTransport } from '../../src/cli/base/client/transport.js';
 import { run, tryRun } from '../../src/lab/run.js';
@@ -10,7 +12,7 @@ import { ApiFixture, type FakeEngine, smallSpec } from '../helpers/api-fixture.j
 import { eventually } from '../helpers/eventually.js';
 import { freePort } from '../helpers/net.js';
 import { withDashboard } from '../helpers/real-programs/remote-dashboard.js';
-import { useSSHServer } from '../helpers/real-programs/ssh-server.js';
+import { banner, getsBanner, useSSHServer } from '../helpers/real-programs/ssh-server.js';
 
 const program = join(packageRoot(), 'bin', 'shoal');
 
@@ -57,6 +59,31 @@ describe('a daemon behind OpenSSH', () => {
     await sshd().addHost('bound', `restrict,command="PATH=${process.env.PATH} ${program} system dial-stdio"`);
     assert.deepEqual(await shoal(['-H', 'ssh://bound', ...list]), listed);
   });
+
+  it('is reached although the configuration has a RemoteCommand', async () => {
+    const path = `environment="PATH=${dirname(program)}:${process.env.PATH}"`;
+    await sshd().addHost('tmux', path, 'RemoteCommand tmux attach', 'RequestTTY force');
+    assert.deepEqual(await shoal(['-H', 'ssh://tmux', ...list]), listed);
+  });
+
+  for (const [name, args, expected] of [
+    ['a command', ['-H', 'ssh://waiting-0', ...list], /^web$/m],
+    ['the setup of a server', ['swarm', 'init', 'ssh://waiting-1'], /^Connecting/],
+  ] as const)
+    it(`shows the server's sign-in link while the login of ${name} waits`, async () => {
+      const host = args.join().match(/waiting-\d/)![0];
+      const signedIn = join(api.folder, host);
+      const command = `until [ -e ${signedIn} ]; do sleep 0.1; done; PATH=${process.env.PATH} ${program} system dial-stdio`;
+      await sshd().addHost(host, `command="${command}"`, getsBanner, 'LogLevel QUIET');
+      const child = spawn(program, args, { env: { ...process.env, ...sshd().env } });
+      const output = textOf(child.stdout);
+      let errors = '';
+      child.stderr.on('data', (chunk) => {
+        errors += chunk;
+      });
+      await eventually(() => errors.includes(banner)).finally(() => writeFileSync(signedIn, ''));
+      assert.match(await output, expected);
+    });
 
   describe('when Ctrl-C ends ssh too', () => {
     /** What a command prints that runs in a process group of its own, as in a terminal. */
@@ -181,6 +208,8 @@ describe('a daemon behind OpenSSH', () => {
     const dial = `setpriv --bounding-set=-all ${program} -H unix://${closed}/shoal.sock system dial-stdio`;
     await sshd().addHost('denied', `command="PATH=${process.env.PATH} ${dial}"`);
     assert.match(await failureAt('ssh://denied'), /\$ ssh -t denied "sudo usermod --append --groups docker 'root'"\n$/);
+    await sshd().addHost('denied-tmux', `command="PATH=${process.env.PATH} ${dial}"`, 'RemoteCommand tmux attach');
+    assert.match(await failureAt('ssh://denied-tmux'), /\$ ssh -t -o RemoteCommand=none denied-tmux "sudo usermod/);
   });
 
   it('says so when the other machine has no Shoal, or its login prints text', async () => {
@@ -189,6 +218,8 @@ describe('a daemon behind OpenSSH', () => {
       await failureAt('ssh://bare'),
       /the ssh login works, but the daemon does not respond.*\n.*shoal: not found/,
     );
+    await sshd().addHost('notice', `environment="PATH=${dirname(api.socket)}"`, getsBanner);
+    assert.match((await shoal(['-H', 'ssh://notice', ...list])).stderr, /does not respond.*\n.*shoal: not found/);
     assert.match(await failureAt('ssh://node/run/none.sock'), /unix:\/\/\/run\/none.sock. Is the daemon running\?/);
     assert.match(await failureAt(`ssh://node${engine.path}`), /that socket belongs to a Docker Engine, not to Shoal/);
     await sshd().addHost('chatty', 'command="echo Welcome; cat"');

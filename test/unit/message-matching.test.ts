@@ -26,6 +26,7 @@ const readersOfOthers: Readonly<Record<string, string>> = {
   'features/migration/takeover/run-steps.ts': "Docker's Swarm mode",
   'features/notifications/formats/send.ts': 'OpenSSL',
   'features/notifications/formats/without-logs.ts': 'hooks and backup commands, as nodes of any version quote them',
+  'features/server-setup/ssh/remote-server.ts': 'sudo',
   'features/volume-data/restic/program/check-job.ts': 'restic',
   'features/volume-data/restic/program/save-job.ts': 'restic',
   'features/volume-data/restic/restic-machine.ts': 'the engine',

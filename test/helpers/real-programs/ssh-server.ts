@@ -9,6 +9,10 @@ import { eventually } from '../eventually.js';
 import { freePort } from '../net.js';
 import { useProgram } from './programs.js';
 
+/** What the server says before the login of a host with the option `getsBanner`. */
+export const banner = 'To authenticate, visit: https://login.example.com/a/1';
+export const getsBanner = 'BindAddress 127.0.0.2';
+
 /** OpenSSH's server on 127.0.0.1, as a node whose /var/run/shoal.sock is a given socket, and a laptop that has keys for it. */
 export interface SSHServer {
   port: number;
@@ -41,7 +45,9 @@ export function useSSHServer(apiSocket: () => string): () => SSHServer {
     writeFileSync(at('shadow'), 'root:*:1::::::\n');
     const settings = [`ListenAddress 127.0.0.1:${port}`, `HostKey ${at('host')}`, `AuthorizedKeysFile ${at('keys')}`];
     settings.push('StrictModes no', 'PidFile none', 'PermitUserEnvironment yes', 'AuthenticationMethods publickey');
-    writeFileSync(at('sshd_config'), `${settings.join('\n')}\nDisableForwarding yes\n`);
+    writeFileSync(at('banner'), `${banner}\n`);
+    settings.push('DisableForwarding yes', 'Match Address 127.0.0.2', `Banner ${at('banner')}`);
+    writeFileSync(at('sshd_config'), `${settings.join('\n')}\n`);
     // ssh finds its configuration by /etc/passwd, not by HOME.
     mkdirSync(at('bin'));
     writeFileSync(at('bin/ssh'), `#!/bin/sh\nexec ${bin}/ssh -F ${at('ssh_config')} "$@"\n`, { mode: 0o755 });

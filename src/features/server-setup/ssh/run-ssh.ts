@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import type { Readable } from 'node:stream';
-import { lastWords_ms } from '../../../cli/base/client/ssh/ssh-stream.js';
+import { lastWords_ms, showWhileWaiting } from '../../../cli/base/client/ssh/ssh-stream.js';
 import { SetupError } from '../setup-error.js';
 
 export interface SSHRun {
@@ -9,6 +9,8 @@ export interface SSHRun {
   upload?: Readable;
   /** Gets each line of standard error that begins with "progress: ", without that. */
   onProgress?(text: string): void;
+  /** Gets what the server says while the login waits. */
+  onNotice?(text: string): void;
 }
 
 export interface SSHOutcome {
@@ -21,7 +23,7 @@ export interface SSHOutcome {
 export function runSSH(
   args: readonly string[],
   signal: AbortSignal,
-  { input = '', upload, onProgress }: SSHRun = {},
+  { input = '', upload, onProgress, onNotice }: SSHRun = {},
 ): Promise<SSHOutcome> {
   signal.throwIfAborted();
   const ssh = spawn('ssh', args, { signal });
@@ -37,6 +39,7 @@ export function runSSH(
       return '';
     });
   });
+  const stopShowing = onNotice && showWhileWaiting(ssh.stderr, onNotice);
   const isRead = new Promise((resolve) => ssh.stdout.on('close', resolve));
   return new Promise<SSHOutcome>((resolve, reject) => {
     const end = (code: number | null) => resolve({ code, output: Buffer.concat(output), errors: errors.trim() });
@@ -47,6 +50,7 @@ export function runSSH(
     });
     upload?.on('error', reject);
   }).finally(() => {
+    stopShowing?.();
     for (const pipe of [upload, ssh.stdin, ssh.stdout, ssh.stderr]) pipe?.destroy();
   });
 }

@@ -44,6 +44,12 @@ export function sshSetting(destination: readonly string[], keyword: string): str
   return new RegExp(`^${keyword} (.*)`, 'm').exec(stdout ?? '')?.[1];
 }
 
+/** With what the commands that messages suggest must know of the user's configuration. */
+export const withUserSettings = (address: SSHAddress): SSHAddress => ({
+  ...address,
+  hasRemoteCommand: sshSetting(destinationArguments(address), 'remotecommand') !== undefined,
+});
+
 /** The hostname behind an alias of the user's configuration. */
 export const resolveSSHAlias = (address: SSHAddress) =>
   sshSetting(destinationArguments(address), 'hostname') ?? address.hostname;

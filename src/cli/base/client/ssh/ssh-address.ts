@@ -7,6 +7,8 @@ export interface SSHAddress {
   port: string | undefined;
   /** The socket on that machine; undefined: the usual one. */
   remoteSocket: string | undefined;
+  /** Whether the user's configuration is known to give the host a `RemoteCommand`. ssh refuses a command beside that. */
+  hasRemoteCommand?: boolean;
 }
 
 /** Parses `ssh://[USER@]HOST[:PORT][/SOCKET]`. Throws `CliError` for anything that ssh could take for an option, or a shell for more than a path. */
@@ -22,12 +24,15 @@ export function parseSSHAddress(url: string): SSHAddress {
   return { user, hostname: hostname.replace(/^\[|\]$/g, ''), port, remoteSocket: path === '/' ? undefined : path };
 }
 
+export const noRemoteCommand = ['-o', 'RemoteCommand=none'];
+
 /** The last arguments of `ssh` before the command. */
 export function destinationArguments({ user, hostname, port }: SSHAddress): string[] {
   return [...(user === undefined ? [] : ['-l', user]), ...(port === undefined ? [] : ['-p', port]), '--', hostname];
 }
 
 /** The login as a message suggests it. */
-export function sshCommand({ user, hostname, port }: SSHAddress, program = 'ssh'): string {
-  return `${program} ${port ? `-p ${port} ` : ''}${user ? `${user}@` : ''}${hostname}`;
+export function sshCommand({ user, hostname, port, hasRemoteCommand }: SSHAddress, program = 'ssh'): string {
+  const options = [...(hasRemoteCommand ? noRemoteCommand : []), ...(port ? ['-p', port] : [])];
+  return [program, ...options, user ? `${user}@${hostname}` : hostname].join(' ');
 }

@@ -2,9 +2,9 @@ import { Limiter } from '../../../../model/async/limiter.js';
 import { quoteArgument, quoteShellWord } from '../../../../model/shell-words.js';
 import { DaemonUnreachableError } from '../../errors.js';
 import { defaultHost } from '../host-address.js';
-import { type SharedLogin, shareLogin, sshSetting } from './shared-login.js';
+import { type SharedLogin, shareLogin, sshSetting, withUserSettings } from './shared-login.js';
 import { destinationArguments, parseSSHAddress, type SSHAddress, sshCommand } from './ssh-address.js';
-import { SSHFailure, SSHStream } from './ssh-stream.js';
+import { commandOptions, SSHFailure, SSHStream } from './ssh-stream.js';
 
 /** Whose API is wanted on the other machine. */
 export type RemoteProgram = 'Shoal daemon' | 'Docker Engine';
@@ -64,17 +64,19 @@ export class SSHDialer {
   }
 
   async #dialAny(commands: readonly string[], isUnattended: boolean): Promise<{ stream: SSHStream; command: string }> {
-    const reasons: string[] = [];
-    for (const command of commands) {
+    const byCommand = new Map<string, string>();
+    // The first attempt may have to log in, so it shows the server's banner. Only a repetition tells the command's error from that.
+    for (const [at, command] of (isUnattended ? commands : [...commands, commands[0]!]).entries()) {
       try {
-        return { stream: await this.#dial(command, isUnattended), command };
+        return { stream: await this.#dial(command, isUnattended, !isUnattended && at === 0), command };
       } catch (thrown) {
         if (!(thrown instanceof SSHFailure)) throw thrown;
         if (thrown.exitCode === sshFailed) throw this.#unreachable(`ssh failed:\n${thrown.message}`);
         if (thrown.exitCode === null) throw this.#unreachable(thrown.message);
-        reasons.push(`  ${command}: ${thrown.message.split('\n').find(isReason) ?? thrown.message}`);
+        byCommand.set(command, thrown.message.split('\n').find(isReason) ?? thrown.message);
       }
     }
+    const reasons = Array.from(byCommand, ([command, reason]) => `  ${command}: ${reason}`);
     if (reasons.some((reason) => /permission denied while trying to connect/i.test(reason)))
       reasons.push(this.#accessAdvice());
     const advice = `Is it installed and running there, and may this user open its socket?`;
@@ -83,19 +85,19 @@ export class SSHDialer {
 
   #accessAdvice(): string {
     const user = sshSetting(destinationArguments(this.#address), 'user') ?? 'USER';
-    const command = `${sshCommand(this.#address, 'ssh -t')} ${quoteArgument(`sudo ${grantAccessScript(user)}`)}`;
+    const command = `${sshCommand(withUserSettings(this.#address), 'ssh -t')} ${quoteArgument(`sudo ${grantAccessScript(user)}`)}`;
     return `To add ${user} to the group docker, which is equivalent to root access:\n  $ ${command}`;
   }
 
-  async #dial(command: string, isUnattended: boolean): Promise<SSHStream> {
+  async #dial(command: string, isUnattended: boolean, showsBanner: boolean): Promise<SSHStream> {
     if (this.#isClosed) throw new SSHFailure(null, 'the command has ended');
     const destination = destinationArguments(this.#address);
     this.#login ??= shareLogin(destination);
-    const options = ['-T', '-o', 'LogLevel=ERROR', ...(isUnattended ? unattendedOptions : attendedOptions)];
+    const options = [...commandOptions(showsBanner), ...(isUnattended ? unattendedOptions : attendedOptions)];
     const stream = new SSHStream([...options, ...this.#login.options, ...destination, command]);
     this.#streams.add(stream.once('close', () => this.#streams.delete(stream)));
     try {
-      this.#checkProgram(await stream.open());
+      this.#checkProgram(await stream.open(showsBanner ? (text) => process.stderr.write(text) : undefined));
       return stream;
     } catch (thrown) {
       stream.destroy();

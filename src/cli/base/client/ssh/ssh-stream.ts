@@ -1,11 +1,38 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
-import { Duplex } from 'node:stream';
+import { Duplex, type Readable } from 'node:stream';
+import { noRemoteCommand } from './ssh-address.js';
 
 /** The end of what ssh and the remote command wrote on standard error says why they failed. */
 const errorText_bytes_max = 2_000;
 /** How long that is awaited once ssh has ended: the process for a jump host may keep the pipe open as long as the login lasts. */
 export const lastWords_ms = 1_000;
 const responseHead_bytes_max = 16 * 1024;
+/** An ordinary login has ended by then, so that a server's legal notice is not printed with every command. */
+const quietLogin_ms = 3_000;
+
+/** For an `ssh` that runs a command. `showsBanner`: its standard error also has what the server says before the login. */
+export const commandOptions = (showsBanner: boolean) => [
+  ...['-T', ...noRemoteCommand],
+  ...['-o', `LogLevel=${showsBanner ? 'INFO' : 'ERROR'}`],
+];
+
+/** Shows the standard error of a login that waits: Tailscale SSH asks there to open a link. Returns the function to call once the login has ended. */
+export function showWhileWaiting(stderr: Readable, show: (text: string) => void): () => void {
+  let held: string | undefined = '';
+  const take = (chunk: Buffer | string) => {
+    if (held === undefined) show(String(chunk));
+    else held += chunk;
+  };
+  const timer = setTimeout(() => {
+    if (held) show(held);
+    held = undefined;
+  }, quietLogin_ms);
+  stderr.on('data', take);
+  return () => {
+    clearTimeout(timer);
+    stderr.off('data', take);
+  };
+}
 
 /** `ssh` has ended, or was ended, before the API answered. */
 export class SSHFailure extends Error {
@@ -34,8 +61,9 @@ export class SSHStream extends Duplex {
   }
 
   /** Resolves with the headers of the API's answer to a ping, after which the stream is free for requests. Rejects with `SSHFailure`. */
-  async open(): Promise<string> {
-    const { stdin, stdout } = this.#ssh;
+  async open(onNotice?: (text: string) => void): Promise<string> {
+    const { stdin, stdout, stderr } = this.#ssh;
+    const stopShowing = onNotice && showWhileWaiting(stderr, onNotice);
     const head = await new Promise<string>((resolve, reject) => {
       let received = '';
       const read = (chunk: Buffer) => {
@@ -56,7 +84,7 @@ export class SSHStream extends Duplex {
         reject(new SSHFailure(code, this.#errorText.replaceAll('\r', '').trim() || 'ssh ended without a message'));
       this.#ssh.on('close', fail).on('exit', (code) => setTimeout(fail, lastWords_ms, code).unref());
       stdin.write('HEAD /_ping HTTP/1.1\r\nHost: localhost\r\n\r\n');
-    });
+    }).finally(stopShowing);
     stdout.on('data', (chunk: Buffer) => {
       this.#idleTimer?.refresh();
       if (!this.push(chunk)) stdout.pause();
