@@ -118,7 +118,7 @@ const selections = fc.constantFrom(
 
 /** What must be equal. Shoal drops the comments of INI and YAML files, and quotes YAML in its own way. */
 function comparable(name: string, content: Buffer): unknown {
-  if (name.endsWith('.ini')) return content.toString('latin1').replace(/^;.*\n/gm, '');
+  if (name.endsWith('.ini')) return content.toString('latin1').replace(/(?<=^|\n);[^\n]*\n/g, '');
   if (!name.endsWith('.yaml')) return content.toString('latin1');
   return parseAllDocuments(String(content), { version: '1.1', intAsBigInt: true }).map((one) => one.toJS());
 }

@@ -31,7 +31,7 @@ export function parseDotenvFile(content: Buffer): SopsFile {
 }
 
 /** A section, a comment, or a name and its value, each with its line feed. Names and values may be quoted. */
-const iniItem = /\[(.*)\]\n|[;#].*\n|("""[^\n]*?"""|`[^`\n]*`|[^=\n]*?)( *= ?)("""[\s\S]*?"""|[^\n]*)\n/g;
+const iniItem = /\[(.*)\]\n|[;#][^\n]*\n|("""[^\n]*?"""|`[^`\n]*`|[^=\n]*?)( *= ?)("""[\s\S]*?"""|[^\n]*)\n/g;
 
 const unquoted = (text: string) => /^("""|[`"'])([\s\S]*)\1$/.exec(text)?.[2] ?? text;
 
