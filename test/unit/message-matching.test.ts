@@ -18,7 +18,6 @@ const readersOfOthers: Readonly<Record<string, string>> = {
   'api/volumes/engine-usage.ts': 'the engine',
   'cli/base/change-message.ts': "the user's --message",
   'cli/swarm/init.ts': "Docker's Swarm mode",
-  'compose/document.ts': 'the parser of YAML',
   'daemon/host/inspect-network.ts': 'iproute2',
   'features/git-deploy/program/deploy-commit.ts': "values of the user's files, which an error quotes",
   'features/image-updates/registry/machine/engine-reach.ts': 'OpenSSL',
