@@ -23,7 +23,7 @@ export function readChunk(path: string, index: number): Buffer {
   );
 }
 
-const chunkDigestsOf = (path: string, size: number): string[] =>
+export const chunkDigestsOf = (path: string, size: number): string[] =>
   Array.from({ length: Math.ceil(size / blob_bytes_max) }, (_, index) => blobDigest(readChunk(path, index)));
 
 /** Undefined if nothing is there. */

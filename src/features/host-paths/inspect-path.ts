@@ -5,6 +5,7 @@ import type { HostPath } from '../../model/types.js';
 import { contentKey, recordBeside } from '../../model/volume/upload-format.js';
 import { contentAt, withFile } from './file-contents.js';
 import { firstEntries } from './fingerprint.js';
+import { readMark, unchangedContentAt } from './install-marks.js';
 import { readInstallRecord } from './install-record.js';
 
 const sharedTypes =
@@ -84,5 +85,6 @@ export function isLinked(root: string, path: string): boolean {
 /** Undefined for a file that was not uploaded. An empty upload is there for the application to fill. */
 export function differsFromUpload(path: string): boolean | undefined {
   const [entry] = readInstallRecord(recordBeside(path))?.entries ?? [];
-  return entry && (entry.size === 0 || contentAt(path, [entry.size]) !== contentKey(entry));
+  if (entry) return entry.size === 0 || contentAt(path, [entry.size]) !== contentKey(entry);
+  return readMark(path, 'upload') === undefined ? undefined : !unchangedContentAt(path)?.size;
 }

@@ -1,9 +1,11 @@
+import { createDecipheriv } from 'node:crypto';
+import fs from 'node:fs';
 import { tryParseJSON } from '../../model/text.js';
 import { isUploadEntry, type UploadEntry } from '../../model/volume/upload-format.js';
 import { statsAt, withFile } from './file-contents.js';
-import { readSealed } from './sealed-file.js';
+import { readMark } from './install-marks.js';
 
-/** What a node has installed at the source of a mount. A writable directory contains its record, so that moves and restores take it along. */
+/** What a node has installed at the source of a mount. */
 export interface InstallRecord {
   digest: string;
   entries: UploadEntry[];
@@ -11,8 +13,8 @@ export interface InstallRecord {
   conflicts: string[];
   /** What was last installed at those paths. */
   bases: UploadEntry[];
-  /** Whose files they are: `default` until a task that is not root uses them; absent before any task has started. */
-  owner?: 'default' | 'task' | undefined;
+  /** `task`: a task that is not root has been given the files. That happens once, so that later changes of owners last. */
+  owner?: 'task' | undefined;
 }
 
 const record_bytes_max = 64 * 1024 ** 2;
@@ -21,9 +23,16 @@ const record_bytes_max = 64 * 1024 ** 2;
 export function readInstallRecord(path: string): InstallRecord | undefined {
   const stats = statsAt(path);
   if (!stats?.isFile() || stats.size > record_bytes_max) return undefined;
-  const record = tryParseJSON(withFile(path, readSealed)) as InstallRecord | undefined;
+  const record = tryParseJSON(readText(path)) as InstallRecord | undefined;
   const areEntries = (list: unknown) => Array.isArray(list) && list.every(isUploadEntry);
   return record && areEntries(record.entries) && areEntries(record.bases) && Array.isArray(record.conflicts)
     ? record
     : undefined;
+}
+
+/** Directories and backups may contain an encrypted record, whose key is its mark. */
+function readText(path: string): string {
+  const [key, stored] = [readMark(path, 'key'), withFile(path, (file) => fs.readFileSync(file))];
+  if (key?.length !== 32) return stored.toString();
+  return createDecipheriv('aes-256-ctr', Buffer.from(key, 'latin1'), Buffer.alloc(16)).update(stored).toString();
 }

@@ -13,7 +13,7 @@ export const uploadLimitsText = '256 MiB in 50,000 files';
 /** Names that nodes use for their records and drafts. */
 export const reservedPrefix = '.shoal-files';
 
-/** The install record of a single file, or a read-only upload. */
+/** The install record of a read-only upload, or of a single file without marks. */
 export const recordBeside = (path: string): string => `${dirname(path)}/${reservedPrefix}.${basename(path)}.record`;
 
 const pageEntries_max = 200;
@@ -101,5 +101,5 @@ export function isUploadEntry(value: unknown): value is UploadEntry {
   return chunks.every(isBlobDigest) && chunks.length === Math.ceil(size / blob_bytes_max);
 }
 
-/** The extended attribute with the key of an install record. */
-export const recordKeyAttribute = 'user.shoal.key';
+/** Of the extended attributes by which nodes recognise what they have installed. */
+export const markPrefix = 'user.shoal.';

@@ -2,7 +2,7 @@ import fs from 'node:fs';
 import { posix } from 'node:path';
 import { checkedCall, libc } from '../../../model/libc.js';
 import { compareCodeUnits } from '../../../model/text.js';
-import { contentKey, reservedPrefix, type UploadEntry } from '../../../model/volume/upload-format.js';
+import { blobDigest, contentKey, reservedPrefix, type UploadEntry } from '../../../model/volume/upload-format.js';
 import { contentAt, statsAt, withFile } from '../../host-paths/file-contents.js';
 import type { InstallRecord } from '../../host-paths/install-record.js';
 import type { ConfinedTree } from './confined-tree.js';
@@ -19,17 +19,18 @@ interface FileChange {
   wanted: UploadEntry | undefined;
 }
 
-/** For new files and directories. */
-export interface Permissions {
-  owner: FileOwner | undefined;
-  directoryMode: number;
-}
-
-export function setPermissions(path: string, mode: number, owner?: Pick<FileOwner, 'uid' | 'gid'>): void {
+export function setPermissions(path: string, mode: number, owner?: FileOwner): void {
   withFile(path, (file) => {
     if (owner && process.getuid?.() === 0) fs.fchownSync(file, owner.uid, owner.gid);
     fs.fchmodSync(file, mode);
   });
+}
+
+export const ownerOfParent = (path: string): FileOwner => fs.statSync(beside(path, '.'));
+
+function createDirectory(path: string, mode = 0o755): void {
+  fs.mkdirSync(path);
+  setPermissions(path, mode, ownerOfParent(path));
 }
 
 export function writeNewFile(path: string, write: (file: number) => void): void {
@@ -37,12 +38,17 @@ export function writeNewFile(path: string, write: (file: number) => void): void 
   withFile(path, write, O_WRONLY | O_CREAT | O_EXCL);
 }
 
-/** Brings a mount's source from its recorded version to another, as `git pull` would. It replaces or deletes only what is still as it was installed. */
+/**
+ * Brings a mount's source from its recorded version to another, as `git pull` would. It replaces or deletes only what is still as it was installed.
+ * A replaced file keeps its owner and mode, and a new one gets the owner of its directory.
+ */
 export class FileMerge {
   /** Parents first. */
   readonly #changes: FileChange[];
   /** The files that it will write. */
   readonly written: UploadEntry[];
+  /** The directories that have files, at any depth. */
+  readonly #filled = new Set<string>();
 
   constructor(
     private readonly tree: ConfinedTree,
@@ -58,6 +64,9 @@ export class FileMerge {
       .sort(compareCodeUnits)
       .map((path) => ({ path, base: bases.get(path), wanted: wanted.get(path) }))
       .filter((change) => !isSameContent(change) || change.base?.mode !== change.wanted?.mode);
+    for (const entry of entries.filter((one) => contentKey(one) !== 'directory'))
+      for (let parent = posix.dirname(entry.path); !this.#filled.has(parent); parent = posix.dirname(parent))
+        this.#filled.add(parent);
     this.written = this.#changes.flatMap((change) => {
       const state =
         change.wanted?.chunks && (tree.tryAt(this.#pathOf(change), (at) => stateAt(at, change)) ?? 'missing');
@@ -66,36 +75,30 @@ export class FileMerge {
   }
 
   /** Each file is on disk before it is renamed into place, so tasks and power failures see the old or the new one. Repeating it completes it. */
-  apply(
-    readBlob: (digest: string) => Buffer,
-    { owner, directoryMode }: Permissions,
-  ): Pick<InstallRecord, 'conflicts' | 'bases'> {
-    const createDirectory = (path: string) => {
-      fs.mkdirSync(path);
-      setPermissions(path, directoryMode, owner);
-    };
+  apply(readBlob: (digest: string) => Buffer, emptyDirectoryMode: number): Pick<InstallRecord, 'conflicts' | 'bases'> {
     for (const change of [...this.#changes].reverse()) {
       if (change.base === undefined || (change.base.chunks && change.wanted?.chunks)) continue;
       this.tree.tryAt(this.#pathOf(change), (at) => {
         if (stateAt(at, change) === 'base') (statsAt(at)?.isDirectory() ? fs.rmdirSync : fs.unlinkSync)(at);
       });
     }
-    const drafts = new Map(this.written.map((entry, at) => [entry, `${reservedPrefix}.${at}.draft`]));
-    for (const [entry, draft] of drafts) {
-      const write = (at: string) => {
-        writeNewFile(beside(at, draft), (file) => {
-          for (const digest of entry.chunks!) fs.writeFileSync(file, readBlob(digest));
-          if (fs.fstatSync(file).size !== entry.size) throw new Error(`${entry.path} does not have its stated size`);
-        });
-        setPermissions(beside(at, draft), entry.mode!, statsAt(at) ?? owner);
-      };
-      this.tree.tryAt(this.#pathOf(entry), write, createDirectory);
+    const written = new Set(this.written);
+    const drafted = this.#changes.filter(({ wanted }) => written.has(wanted!));
+    const draftOf = (change: FileChange) => beside(this.#pathOf(change), draftName(change));
+    let conflicts: FileChange[];
+    try {
+      for (const change of drafted)
+        this.tree.tryAt(this.#pathOf(change), (at) => writeDraft(at, change, readBlob), createDirectory);
+      this.#sync(drafted.map(draftOf));
+      conflicts = this.#changes.filter((change) => {
+        const directoryMode = this.#filled.has(change.path) ? 0o755 : emptyDirectoryMode;
+        const put = (at: string) => putInPlace(at, change, written.has(change.wanted!), directoryMode);
+        return change.wanted !== undefined && !this.tree.tryAt(this.#pathOf(change), put, createDirectory);
+      });
+    } catch (error) {
+      for (const change of drafted) this.tree.tryAt(draftOf(change), fs.unlinkSync);
+      throw error;
     }
-    this.#sync(Array.from(drafts, ([entry, draft]) => beside(this.#pathOf(entry), draft)));
-    const conflicts = this.#changes.filter((change) => {
-      const put = (at: string) => putInPlace(at, change, drafts.get(change.wanted!), createDirectory);
-      return change.wanted !== undefined && !this.tree.tryAt(this.#pathOf(change), put, createDirectory);
-    });
     this.#sync([...new Set(this.#changes.map((change) => beside(this.#pathOf(change), '.')))]);
     return { conflicts: conflicts.map(({ path }) => path), bases: conflicts.flatMap(({ base }) => base ?? []) };
   }
@@ -112,6 +115,7 @@ export class FileMerge {
 }
 
 const beside = (path: string, name: string) => `${posix.dirname(path)}/${name}`;
+const draftName = ({ path }: FileChange) => `${reservedPrefix}.${blobDigest(path)}.draft`;
 const isSameContent = ({ base, wanted }: FileChange) =>
   base !== undefined && wanted !== undefined && contentKey(base) === contentKey(wanted);
 
@@ -122,26 +126,41 @@ function stateAt(path: string, { base, wanted }: FileChange): 'missing' | 'wante
   return base && content === contentKey(base) ? 'base' : 'changed';
 }
 
+/** Only the bits that the project has changed, such as those of `chmod +x`, replace those of the file. */
+function mergedMode({ mode }: fs.Stats, { base, wanted }: FileChange): number {
+  const changed = (base?.mode ?? wanted!.mode!) ^ wanted!.mode!;
+  return (mode & 0o7777 & ~changed) | (wanted!.mode! & changed);
+}
+
+function writeDraft(path: string, change: FileChange, readBlob: (digest: string) => Buffer): void {
+  const [draft, entry, former] = [beside(path, draftName(change)), change.wanted!, statsAt(path)];
+  writeNewFile(draft, (file) => {
+    for (const digest of entry.chunks!) fs.writeFileSync(file, readBlob(digest));
+    if (fs.fstatSync(file).size !== entry.size) throw new Error(`${entry.path} does not have its stated size`);
+  });
+  if (former?.isFile()) setPermissions(draft, mergedMode(former, change), former);
+  else setPermissions(draft, entry.mode!, entry.path === '' ? undefined : ownerOfParent(path));
+}
+
 /** Returns false for a conflict. It looks again: the application may have written since the draft was made. */
-function putInPlace(
-  path: string,
-  change: FileChange,
-  draft: string | undefined,
-  createDirectory: (path: string) => void,
-): boolean {
-  const [state, wanted] = [stateAt(path, change), change.wanted!];
-  if (draft && (state === 'missing' || (state === 'base' && change.base!.chunks))) {
-    fs.renameSync(beside(path, draft), path);
+function putInPlace(path: string, change: FileChange, hasDraft: boolean, directoryMode: number): boolean {
+  const [state, wanted, draft] = [stateAt(path, change), change.wanted!, beside(path, draftName(change))];
+  if (hasDraft && (state === 'missing' || (state === 'base' && change.base!.chunks))) {
+    fs.renameSync(draft, path);
     return true;
   }
-  if (draft) fs.unlinkSync(beside(path, draft));
+  if (hasDraft) fs.unlinkSync(draft);
   if (state === 'wanted') {
-    if (wanted.chunks) setPermissions(path, wanted.mode!);
+    if (wanted.chunks) setPermissions(path, mergedMode(fs.lstatSync(path), change));
     return true;
   }
   // An empty file is there for the application to fill.
   if (state !== 'missing' || wanted.chunks) return isSameContent(change) || wanted.size === 0;
-  if (wanted.link === undefined) createDirectory(path);
-  else fs.symlinkSync(wanted.link, path);
+  if (wanted.link === undefined) createDirectory(path, directoryMode);
+  else {
+    fs.symlinkSync(wanted.link, path);
+    const { uid, gid } = ownerOfParent(path);
+    if (process.getuid?.() === 0) fs.lchownSync(path, uid, gid);
+  }
   return true;
 }

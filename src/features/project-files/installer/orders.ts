@@ -6,14 +6,14 @@ import type { UploadEntry } from '../../../model/volume/upload-format.js';
 export interface FileOwner {
   uid: number;
   gid: number;
-  /** The task runs as root, or only reads, so another task may take the files over. */
-  isDefault: boolean;
 }
 
 export interface OwnMount {
   /** Relative to the stack's directory. */
   path: string;
   isReadOnly: boolean;
+  /** The node should have data there. If the directory is missing, it stays so, and the engine refuses the task. */
+  isExpected: boolean;
   upload: { isFile: boolean; digest: string } | undefined;
 }
 

@@ -1,33 +1,34 @@
-import { randomUUID } from 'node:crypto';
 import fs from 'node:fs';
 import { posix } from 'node:path';
 import { spaceShortage } from '../../../model/node/disks.js';
 import {
+  contentKey,
   decodeUpload,
   recordBeside,
-  reservedPrefix,
   sizeOfAll,
   type UploadEntry,
 } from '../../../model/volume/upload-format.js';
 import { inheritedReserve } from '../../../worker/helper-containers/reserve-variable.js';
 import { statsAt } from '../../host-paths/file-contents.js';
-import { type InstallRecord, readInstallRecord } from '../../host-paths/install-record.js';
-import { writeSealed } from '../../host-paths/sealed-file.js';
+import type { InstallRecord } from '../../host-paths/install-record.js';
 import { ConfinedTree } from './confined-tree.js';
-import { FileMerge, setPermissions, writeNewFile } from './file-merge.js';
+import { FileMerge, setPermissions } from './file-merge.js';
 import { type FetchBlobs, IncomingBlobs, namesAt } from './incoming-blobs.js';
 import { linkUnchangedFiles } from './link-release.js';
+import { MountRecord } from './mount-record.js';
 import type { FileOwner, InstallOutcome, OwnMount } from './orders.js';
 
-/** Tasks of any user may write, also after they have dropped root. The stack's own directory keeps the node's users out. */
-const writableMode = 0o777;
+/**
+ * What starts empty is there to be filled by any user: a task may drop root, or share it with others. The stack's own directory keeps the node's
+ * users out.
+ */
+const openMode = { directory: 0o777, file: 0o666 };
 const done: InstallOutcome = { isPending: false, conflicts: [] };
 
 const isRelease = ({ path }: OwnMount) => path.startsWith('releases/');
-const isMountedRecord = (name: string) => name.startsWith(`${reservedPrefix}-`) && !name.endsWith('.draft');
 const isPrivate = ({ mode = 0o644 }: UploadEntry) => (mode & 0o004) === 0;
 
-/** A stack's own place on a node. */
+/** A stack's own place on a node. Its files are those of a checkout by root, until they are handed over to a task of another user. */
 export class StackDirectory {
   readonly #tree: ConfinedTree;
   readonly #blobs: IncomingBlobs;
@@ -44,10 +45,11 @@ export class StackDirectory {
     fs.chmodSync(this.root, 0o700);
     const outcomes: InstallOutcome[] = [];
     for (const mount of [...mounts].sort((a, b) => a.path.length - b.path.length)) {
-      const owner = user && { ...user, isDefault: user.isDefault || (mount.isReadOnly && !isRelease(mount)) };
       this.#checkSource(mount);
-      if (!isRelease(mount) && !mount.upload?.isFile) outcomes.push(this.#openUp(mount.path, owner));
-      if (mount.upload) outcomes.push(await this.#installUpload(mount, owner));
+      const isDirectory = !mount.upload?.isFile;
+      if (isDirectory && mount.isExpected && !this.#tree.tryAt(mount.path, statsAt)) continue;
+      if (mount.upload) outcomes.push(await this.#installUpload(mount, user));
+      else outcomes.push(this.#openUp(mount, user));
     }
     return {
       isPending: outcomes.some(({ isPending }) => isPending),
@@ -86,86 +88,84 @@ export class StackDirectory {
     }
   }
 
-  /** The engine creates a missing directory for root alone. It is left to the engine, which refuses where data is expected. */
-  #openUp(path: string, owner: FileOwner | undefined): InstallOutcome {
+  /** For a directory in which the project has no files. An engine would create it only as the task starts, and for root alone. */
+  #openUp({ path, isReadOnly }: OwnMount, user: FileOwner | undefined): InstallOutcome {
     const stats = this.#tree.tryAt(path, statsAt);
-    const isNew =
-      !stats ||
-      (stats.isDirectory() &&
-        stats.uid === process.getuid?.() &&
-        (stats.mode & 0o777) === 0o755 &&
-        this.#tree.at(`${path}/.`, hasOnlyMountPoints));
-    if (isNew && owner) this.#tree.tryAt(path, (at) => setPermissions(at, writableMode, owner));
-    return { ...done, isPending: isNew && !owner };
+    const isUnused = ({ uid, mode }: fs.Stats) =>
+      uid === process.getuid?.() &&
+      [0o755, openMode.directory].includes(mode & 0o7777) &&
+      this.#tree.at(`${path}/.`, hasOnlyMountPoints);
+    if (isReadOnly || (stats && !(stats.isDirectory() && isUnused(stats)))) return done;
+    if (!user) return { ...done, isPending: true };
+    this.#createDirectory(path);
+    this.#tree.at(path, (at) => setPermissions(at, openMode.directory, user));
+    return done;
   }
 
-  /** The name is random, because a web server that runs as root serves any file that a visitor can name. */
-  #recordInside(directory: string): string {
-    const name = this.#tree.tryAt(`${directory}/.`, namesAt)?.find(isMountedRecord);
-    return `${directory}/${name ?? `${reservedPrefix}-${randomUUID()}`}`;
+  #createDirectory(path: string): void {
+    const create = (at: string) => {
+      fs.mkdirSync(at);
+      setPermissions(at, 0o755);
+    };
+    this.#tree.at(`${path}/.`, () => {}, create);
   }
 
-  async #installUpload(mount: OwnMount, owner: FileOwner | undefined): Promise<InstallOutcome> {
+  async #entriesOf(mount: OwnMount): Promise<UploadEntry[]> {
+    const { digest, isFile } = mount.upload!;
+    const { entries } = await decodeUpload(digest, this.#blobs.readAll);
+    if (!entries.every((entry) => (entry.path === '') === isFile))
+      throw new Error(`the upload ${digest} is not a ${isFile ? 'file' : 'directory'}`);
+    const isOpen = (entry: UploadEntry) => isFile && !isRelease(mount) && entry.size === 0 && !isPrivate(entry);
+    return entries.map((entry) => (isOpen(entry) ? { ...entry, mode: entry.mode! | openMode.file } : entry));
+  }
+
+  async #installUpload(mount: OwnMount, user: FileOwner | undefined): Promise<InstallOutcome> {
     const [{ path }, { digest, isFile }] = [mount, mount.upload!];
-    const recordPath = isFile || isRelease(mount) ? recordBeside(path) : this.#recordInside(path);
     const exists = this.#tree.tryAt(path, statsAt) !== undefined;
-    const fits = (entries: UploadEntry[]) => entries.every((entry) => (entry.path === '') === isFile);
-    const stored = exists ? this.#tree.tryAt(recordPath, readInstallRecord) : undefined;
-    const before = stored && fits([...stored.entries, ...stored.bases]) ? stored : undefined;
-    const entries =
-      before?.digest === digest ? before.entries : (await decodeUpload(digest, this.#blobs.readAll)).entries;
-    if (!fits(entries)) throw new Error(`the upload ${digest} is not a ${isFile ? 'file' : 'directory'}`);
-    const owned = isRelease(mount) ? entries.filter(isPrivate) : entries;
-    const outcomeOf = ({ conflicts = [], owner: whose }: Partial<InstallRecord> = {}, isPending = false) => ({
-      isPending: isPending || (owned.length > 0 && whose !== 'task'),
-      conflicts: conflicts.map((inner) => `${path}${inner && '/'}${inner}`),
-    });
-    const claims = owner !== undefined && before?.owner !== 'task' && !(before?.owner && owner.isDefault);
-    if (before?.digest === digest && before.conflicts.length === 0 && !claims) return outcomeOf(before);
+    const place = new MountRecord(this.#tree, path, isFile, isRelease(mount));
+    const before = exists ? place.read() : undefined;
+    const isCurrent = before?.digest === digest;
+    const entries = isCurrent ? before.entries : await this.#entriesOf(mount);
+    const needed = mount.isReadOnly ? entries.filter(isPrivate) : isFile ? entries : [{ path: '' }, ...entries];
+    const handed = before?.owner === 'task' ? [] : needed;
+    const conflicts = (record = before) => record?.conflicts.map((inner) => posix.join(path, inner)) ?? [];
+    const isInstalled = isCurrent && before.conflicts.length === 0 && !place.isInMount;
+    if (isInstalled && (!user || handed.length === 0)) return { isPending: handed.length > 0, conflicts: [] };
 
     // Private files are not shared: the new task's user may be another.
     const shared = isRelease(mount) && !exists ? entries.filter((entry) => !isPrivate(entry)) : [];
-    const present = before ?? { entries: linkUnchangedFiles(`${this.root}/${path}`, shared), conflicts: [], bases: [] };
+    const present = before ?? {
+      entries: exists ? place.recover(digest, entries) : linkUnchangedFiles(`${this.root}/${path}`, shared),
+      conflicts: [],
+      bases: [],
+    };
     const merge = new FileMerge(this.#tree, path, present, entries);
     const size = sizeOfAll(merge.written);
-    const shortage = size > 0 && spaceShortage(fs.statfsSync(this.root), inheritedReserve(), owner ? size : 2 * size);
+    const shortage = size > 0 && spaceShortage(fs.statfsSync(this.root), inheritedReserve(), user ? size : 2 * size);
     if (shortage) throw new Error(`its disk is too full: ${shortage}`);
     await this.#blobs.provide(merge.written.flatMap(({ chunks }) => chunks!));
-    if (!owner && !isRelease(mount) && (exists || !isFile)) return outcomeOf(before, true);
+    this.#createDirectory(isFile ? posix.dirname(path) : path);
+    if (!user && !isRelease(mount) && (exists || !isFile)) return { isPending: true, conflicts: conflicts() };
 
-    if (isRelease(mount) && !isFile) fs.mkdirSync(`${this.root}/${path}`, { recursive: true });
-    const permissions = isRelease(mount)
-      ? { owner: undefined, directoryMode: 0o755 }
-      : { owner, directoryMode: writableMode };
-    const record: InstallRecord = {
-      digest,
-      entries,
-      owner: before?.owner,
-      ...merge.apply((blob) => this.#blobs.read(blob), permissions),
-    };
-    if (isRelease(mount) && record.conflicts.length > 0)
+    const merged = merge.apply((blob) => this.#blobs.read(blob), isRelease(mount) ? 0o755 : openMode.directory);
+    if (isRelease(mount) && merged.conflicts.length > 0)
       throw new Error(`${path} has other files than its upload; remove it on the node`);
-    if (claims) {
-      record.owner = owner.isDefault && !isRelease(mount) ? 'default' : 'task';
-      if (process.getuid?.() === 0)
-        for (const entry of owned)
-          this.#tree.tryAt(posix.join(path, entry.path), (at) => fs.lchownSync(at, owner.uid, owner.gid));
-    }
-    this.#tree.at(recordPath, (at) => saveRecord(at, record, owner));
-    return outcomeOf(record);
+    if (entries.every((entry) => contentKey(entry) === 'directory')) this.#openUp(mount, user);
+    if (user) this.#handOver(mount, handed, user);
+    const owner = user?.uid && !mount.isReadOnly ? 'task' : before?.owner;
+    const record: InstallRecord = { digest, entries, owner, ...merged };
+    if (!isInstalled || owner !== before.owner) place.save(record, before);
+    return { isPending: !user && handed.length > 0, conflicts: conflicts(record) };
   }
-}
 
-function saveRecord(path: string, record: InstallRecord, owner: FileOwner | undefined): void {
-  const isMounted = isMountedRecord(posix.basename(path));
-  writeNewFile(`${path}.draft`, (file) => {
-    writeSealed(file, JSON.stringify(record));
-    fs.fsyncSync(file);
-  });
-  // The task's user cannot read it, but owns it, so that its `chown -R` succeeds.
-  const hiddenMode = process.getuid?.() === 0 ? 0o200 : 0o600;
-  setPermissions(`${path}.draft`, isMounted ? hiddenMode : 0o644, owner);
-  fs.renameSync(`${path}.draft`, path);
+  /** In the checkout, only what belongs to root: a program has chosen any other owner. A read-only copy serves one service, whose user may change. */
+  #handOver(mount: OwnMount, entries: readonly UploadEntry[], { uid, gid }: FileOwner): void {
+    if (process.getuid?.() !== 0 || (uid === 0 && !isRelease(mount))) return;
+    for (const { path } of entries)
+      this.#tree.tryAt(posix.join(mount.path, path), (at) => {
+        if (isRelease(mount) || fs.lstatSync(at).uid === 0) fs.lchownSync(at, uid, gid);
+      });
+  }
 }
 
 const hasOnlyMountPoints = (path: string) =>

@@ -26,13 +26,16 @@ const withinStack = (stack: string, source: string) => source.slice(`${stacksDir
 
 function ownMountsOf(task: Task): OwnMount[] {
   const stack = stackOfTask(task);
-  return (task.Spec?.ContainerSpec?.Mounts ?? []).flatMap(({ Type, Source, Target, ReadOnly }) => {
+  return (task.Spec?.ContainerSpec?.Mounts ?? []).flatMap(({ Type, Source, Target, ReadOnly, BindOptions }) => {
     const place = Type === 'bind' && ownPlaceOf(stack, Source);
     if (!place) return [];
     const [path, upload] = [withinStack(stack, Source), uploadOf(task.Spec!, cleanPath(Target))];
-    if (place === 'checkout') return { path, isReadOnly: ReadOnly, upload };
+    const isBorrowed = Boolean(task.OneOff) && !BindOptions?.CreateMountpoint;
+    const isExpected = isBorrowed || (task.ExpectedPaths?.Paths ?? []).some(({ Path }) => Path === Source);
+    if (place === 'checkout') return { path, isReadOnly: ReadOnly, isExpected, upload };
     // Its name says what it contains, even if a client has dropped or changed the label.
-    return { path, isReadOnly: true, upload: { isFile: upload?.isFile ?? false, digest: path.split(/[/-]/)[1]! } };
+    const digest = path.split(/[/-]/)[1]!;
+    return { path, isReadOnly: true, isExpected: false, upload: { isFile: upload?.isFile ?? false, digest } };
   });
 }
 

@@ -5,19 +5,13 @@ import type { Task } from '../../../model/types.js';
 import { type EngineAccess, ignoreStatuses } from '../../../worker/engine/engine-requests.js';
 import type { FileOwner } from '../installer/orders.js';
 
-/** Who owns a checkout on most servers, and whom most images become after they have started as root. */
-const firstUser = 1000;
-
-/** Who should own the files of a task whose container has been created. */
+/** The user of a task whose container has been created. */
 export async function fileOwnerOf(engine: EngineAccess, task: Task): Promise<FileOwner> {
   const path = `/containers/${containerName(task)}`;
   const { Config } = await engine.request<{ Config: { User: string } }>('an inspect', 'GET', `${path}/json`);
   const [user = '', group = ''] = Config.User.replace(/^root\b(?=:|$)/, '0').split(':');
   const [uid = 0, gid = uid] = /^\d*$/.test(user) ? [Number(user)] : await lookUpUser(engine, path, user);
-  if (uid > 0) return { uid, gid: /^\d+$/.test(group) ? Number(group) : gid, isDefault: false };
-  // Without its capabilities, root can write only its own files.
-  const id = task.Spec?.ContainerSpec?.CapabilityDrop.length ? 0 : firstUser;
-  return { uid: id, gid: id, isDefault: true };
+  return { uid, gid: /^\d+$/.test(group) ? Number(group) : gid };
 }
 
 /** Empty if the image lacks the user: the engine says so when it starts the container. */

@@ -3,7 +3,7 @@ import { chmodSync, constants, fchmodSync } from 'node:fs';
 import { constants as system } from 'node:os';
 import { messageOf } from '../../../model/errors.js';
 import { checkedCall } from '../../../model/libc.js';
-import { recordKeyAttribute } from '../../../model/volume/upload-format.js';
+import { markPrefix } from '../../../model/volume/upload-format.js';
 import type { RecordFields, RecordWriter } from './records.js';
 import {
   cString,
@@ -73,7 +73,7 @@ export function applyMetadata(fields: RecordFields, fd: number, type: number): v
       if (!isLocal(name)) checkedCall('setxattr', calls.set(file, cString(name), value, value.length, 0));
     } catch (error) {
       // The data matters more than the record of which files were uploaded.
-      if (name === recordKeyAttribute && /^E(OP)?NOTSUPP?$/.test(errnoCodeOf(error) ?? '')) continue;
+      if (name.startsWith(markPrefix) && /^E(OP)?NOTSUPP?$/.test(errnoCodeOf(error) ?? '')) continue;
       // Without the code: ENOSPC here may mean that this file system has smaller attributes.
       const hint = errnoCodeOf(error) === 'ENOSPC' ? '; the disk is full, or allows no attribute of that size' : '';
       throw new Error(`cannot set the extended attribute ${JSON.stringify(name)}: ${messageOf(error)}${hint}`);

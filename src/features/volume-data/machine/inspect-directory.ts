@@ -2,6 +2,7 @@ import * as fs from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { statsAt } from '../../host-paths/file-contents.js';
 import { differsFromUpload } from '../../host-paths/inspect-path.js';
+import { forgetUpload } from '../../host-paths/install-marks.js';
 import { exclusionOf, includedNamesOf } from '../copier/excluded-paths.js';
 import { identityOf } from '../copier/mount-identity.js';
 import {
@@ -98,8 +99,10 @@ function isEmpty(directory: string): boolean {
 
 /** Leaves a directory as it is if its file system, or one that is mounted inside, may be shared with the data's new node. */
 export function clearDirectory(path: string, copy: string): DirectoryState {
-  if (isOnLocalDisk(path) && obstacleOf(path, undefined) === undefined)
+  if (isOnLocalDisk(path) && obstacleOf(path, undefined) === undefined) {
+    if (includedNamesOf(path) === undefined) forgetUpload(path);
     closing(openRootFolder(path), (root) => closing(openRootFolder(copy), (saved) => removeSaved(root, saved)));
+  }
   return inspectDirectory(path, undefined);
 }
 

@@ -1,18 +1,22 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
+import { createCipheriv } from 'node:crypto';
 import fs from 'node:fs';
 import { GitFiles } from '../../../../src/cli/base/files/git-files.js';
 import { inspectPath } from '../../../../src/features/host-paths/inspect-path.js';
+import { writeMark } from '../../../../src/features/host-paths/install-marks.js';
 import { ProjectScanner } from '../../../../src/features/project-files/cli/project-scanner.js';
 import { linkedEntries_min } from '../../../../src/features/project-files/installer/link-release.js';
 import { StackDirectory } from '../../../../src/features/project-files/installer/stack-directory.js';
+import { clearDirectory } from '../../../../src/features/volume-data/machine/inspect-directory.js';
 import { decodeUpload, encodeUpload } from '../../../../src/model/volume/upload-format.js';
 import { type ProjectDirectory, useProjects } from '../../../helpers/project-directory.js';
 
 describe("a stack's directory on a node", function () {
   this.timeout(30_000);
   const newProject = useProjects();
-  const owner = { uid: 1234, gid: 1234, isDefault: false };
+  const [root, user] = [0, 1234].map((id) => ({ uid: id, gid: id }));
+  const itAsRoot = process.getuid?.() === 0 ? it : it.skip;
   let node: ProjectDirectory;
   let fetched: string[];
   beforeEach(() => {
@@ -20,8 +24,13 @@ describe("a stack's directory on a node", function () {
   });
 
   /** Installs the project's `./x` as a task would. */
-  const install = async (files: Record<string, string>, { isReadOnly = false, starts = true } = {}) => {
-    const scanner = new ProjectScanner(newProject(files).path, { files: ['./x'], data: [] }, new GitFiles({}));
+  const install = async (
+    files: Record<string, string>,
+    { isReadOnly = false, isExpected = false, starts = true, owner = user, modes = {} } = {},
+  ) => {
+    const project = newProject(files).path;
+    for (const [name, mode] of Object.entries<number>(modes)) fs.chmodSync(`${project}/${name}`, mode);
+    const scanner = new ProjectScanner(project, { files: ['./x'], data: [] }, new GitFiles({}));
     const [kind, digest = ''] = scanner.scan('./x', isReadOnly).Upload!.split(':');
     fetched = [];
     const directory = new StackDirectory(node.path, async function* (digests) {
@@ -31,9 +40,8 @@ describe("a stack's directory on a node", function () {
       }
     });
     const path = isReadOnly ? `releases/${digest}-00000000` : 'project/x';
-    const mounts = [{ path, isReadOnly, upload: { isFile: kind === 'file', digest } }];
+    const mounts = [{ path, isReadOnly, isExpected, upload: { isFile: kind === 'file', digest } }];
     let outcome = await directory.install(mounts, undefined);
-    if (!fs.existsSync(`${node.path}/${path}`)) fs.mkdirSync(`${node.path}/${path}`, { recursive: true }); // as the engine does
     if (starts && outcome.isPending) outcome = await directory.install(mounts, owner);
     return { ...outcome, path, directory };
   };
@@ -41,9 +49,19 @@ describe("a stack's directory on a node", function () {
     Object.fromEntries(
       fs
         .readdirSync(root, { recursive: true, encoding: 'utf8' })
-        .filter((name) => !name.startsWith('.shoal-files') && fs.lstatSync(`${root}/${name}`).isFile())
+        .filter((name) => fs.lstatSync(`${root}/${name}`).isFile())
         .map((name) => [name, fs.readFileSync(`${root}/${name}`, 'utf8')]),
     );
+  const at = (name: string) => `${node.path}/project/x/${name}`;
+  /** The owner and mode of each path. */
+  const looks = (...paths: string[]) =>
+    paths.map((path) => fs.lstatSync(path)).map(({ uid, mode }) => `${uid} ${(mode & 0o777).toString(8)}`);
+  /** Returns what puts the present state of `./x` back, as a restore does. */
+  const backUp = () => {
+    const saved = newProject({}).path;
+    execFileSync('cp', ['-a', `${node.path}/project/x`, saved]);
+    return () => execFileSync('cp', ['-a', `${saved}/x`, `${node.write({ 'project/x': undefined }).path}/project`]);
+  };
 
   it('changes only what is still as it was installed, and only when a task starts', async () => {
     await install({ 'x/a': '1', 'x/gone': '1', 'x/both': '1', 'x/same': '1', 'x/old/edited': '1', 'x/deleted': '1' });
@@ -81,34 +99,124 @@ describe("a stack's directory on a node", function () {
     assert.deepEqual(contents(), { 'a/c': '2', b: '2' });
   });
 
-  it('has one record, whose name no visitor of a web server can guess, and which other users cannot read', async () => {
-    const records = () => fs.readdirSync(`${node.path}/project/x`).filter((name) => name !== 'a');
-    await install({ 'x/a': '1' });
-    const [first] = records();
+  it('brings back no deleted file after a move, and still knows its conflicts', async () => {
+    const move = () => {
+      const { path } = node;
+      node = newProject({});
+      execFileSync('cp', ['-a', `${path}/project`, node.path]);
+    };
+    await install({ 'x/a': '1', 'x/deleted': '1' });
+    node.write({ 'project/x/deleted': undefined, 'project/x/a': undefined }).write({ 'project/x/a': 'A' });
+    move();
+    assert.deepEqual((await install({ 'x/a': '1', 'x/deleted': '1' })).conflicts, []);
+    assert.deepEqual(contents(), { a: 'A' });
     await install({ 'x/a': '2' });
-    assert.deepEqual(records(), [first]);
-    assert.equal(fs.statSync(`${node.path}/project/x/${first}`).mode & 0o077, 0);
-    node = newProject({});
-    await install({ 'x/a': '1' });
-    assert.notDeepEqual(records(), [first]);
+    move();
+    assert.deepEqual((await install({ 'x/a': '2' })).conflicts, ['project/x/a']);
   });
 
-  it('has no file names or hashes in the records that a web server could serve', async () => {
-    for (const path of ['x/hidden-page', 'x']) {
+  it("brings a restored directory up to date, and leaves the application's files and copies", async () => {
+    await install({ 'x/a': '1', 'x/d/gone': '1', 'x/edited': '1', 'x/both': '1' });
+    node.write({ 'project/x/edited': 'A', 'project/x/both': 'A' });
+    execFileSync('cp', ['-a', at('a'), at('copy')]);
+    const restore = backUp();
+    const next = { 'x/a': '2', 'x/edited': '1', 'x/both': '2', 'x/new': '2' };
+    await install(next);
+    restore();
+    assert.deepEqual((await install(next)).conflicts, ['project/x/both']);
+    assert.deepEqual(contents(), { a: '2', both: 'A', copy: '1', edited: 'A', new: '2' });
+  });
+
+  it('installs all files again in a directory that a move has emptied', async () => {
+    await install({ 'x/a': '1' });
+    const copy = newProject({}).path;
+    execFileSync('cp', ['-a', at('.'), copy]);
+    assert.equal(clearDirectory(`${node.path}/project/x`, copy).isEmpty, true);
+    await install({ 'x/a': '1' });
+    assert.deepEqual(contents(), { a: '1' });
+  });
+
+  it('creates no directory where the node should have data', async () => {
+    await install({ 'x/a': '1' }, { isExpected: true });
+    assert.deepEqual(fs.readdirSync(node.path), []);
+  });
+
+  it('has nothing of its own among the files of the project', async () => {
+    for (const path of ['x/a', 'x']) {
       node = newProject({});
       await install({ [path]: '1' });
-      const names = fs.readdirSync(node.path, { recursive: true, encoding: 'utf8' });
-      const record = names.find((name) => name.includes('.shoal-files'));
-      assert.doesNotMatch(fs.readFileSync(`${node.path}/${record}`, 'latin1'), /hidden-page|[\da-f]{64}/);
+      await install({ [path]: '2' });
+      assert.deepEqual(contents('project'), { [path]: '2' });
     }
   });
 
-  it('overwrites nothing after a copy that has dropped the key of its record', async () => {
+  it('takes an encrypted record out of its mount when a task starts, and changes no owner or mode', async () => {
+    await install({ 'x/a': '1', 'x/b': '1' }, { owner: root });
+    const [name] = fs.readdirSync(`${node.path}/records`);
+    const [record, key] = [fs.readFileSync(`${node.path}/records/${name}`), 'k'.repeat(32)];
+    const encrypted = createCipheriv('aes-256-ctr', key, Buffer.alloc(16)).update(record);
+    node = newProject({ 'project/x/a': '1', 'project/x/b': '1', 'project/x/.shoal-files-1': encrypted });
+    writeMark(at('.shoal-files-1'), 'key', key);
+    fs.chmodSync(at(''), 0o777);
+    const before = looks(at(''), at('a'));
+    await install({ 'x/a': '2', 'x/b': '1' }, { starts: false });
+    assert.equal(fs.readdirSync(at('')).length, 3);
+    await install({ 'x/a': '2', 'x/b': '1' }, { owner: root });
+    assert.deepEqual([contents(), looks(at(''), at('a'))], [{ a: '2', b: '1' }, before]);
+    const restore = backUp();
+    await install({ 'x/a': '2', 'x/b': '3' });
+    restore();
+    await install({ 'x/a': '2', 'x/b': '3' });
+    assert.deepEqual(contents(), { a: '2', b: '3' });
+  });
+
+  it('overwrites nothing after a copy that has dropped its marks', async () => {
     await install({ 'x/a': '1', 'x/b': '1' });
     const { path } = node;
     node = newProject({});
     execFileSync('cp', ['-r', `${path}/project`, node.path]);
     assert.deepEqual((await install({ 'x/a': '2', 'x/b': '1' })).conflicts, ['project/x/a']);
+  });
+
+  itAsRoot("gives root's files to the first other user who may write, and only once", async () => {
+    const files = { 'x/d/a': '1', 'x/chosen': '1', 'x/empty/.gitkeep': '' };
+    const all = () => looks(...['', 'd', 'd/a', 'empty', 'chosen'].map(at));
+    await install(files, { owner: root });
+    assert.deepEqual(all(), ['0 755', '0 755', '0 644', '0 777', '0 644']);
+    fs.chownSync(at('chosen'), 33, 33);
+    await install(files);
+    assert.deepEqual(all(), ['1234 755', '1234 755', '1234 644', '1234 777', '33 644']);
+    fs.chownSync(at('chosen'), 0, 0);
+    await install({ ...files, 'x/chosen': '2' });
+    assert.deepEqual(looks(at('chosen')), ['0 644']);
+  });
+
+  itAsRoot("keeps owners and modes through an edit, and gives new files their directory's owner", async () => {
+    await install({ 'x/d/a': '1', 'x/d/run': '1' }, { owner: root });
+    execFileSync('sh', ['-c', 'chown -R 33 d && chmod 600 d/a && chmod 640 d/run'], { cwd: at('') });
+    const files = { 'x/d/a': '2', 'x/d/run': '1', 'x/d/e/new': '2', 'x/new': '2' };
+    await install(files, { owner: root, modes: { 'x/d/run': 0o755 } });
+    const found = looks(...['d/a', 'd/run', 'd/e', 'd/e/new', 'new'].map(at));
+    assert.deepEqual(found, ['33 600', '33 751', '33 755', '33 644', '0 644']);
+  });
+
+  itAsRoot('gives the private files of a read-only copy to the user of each task', async () => {
+    for (const owner of [root, user, root]) {
+      const options = { isReadOnly: true, owner, modes: { 'x/key': 0o600 } };
+      const { path } = await install({ 'x/key': '1', 'x/other': '1' }, options);
+      const found = looks(...['', 'key', 'other'].map((name) => `${node.path}/${path}/${name}`));
+      assert.deepEqual(found, ['0 755', `${owner!.uid} 600`, '0 644']);
+    }
+  });
+
+  itAsRoot('opens what starts empty to every user', async () => {
+    await install({ 'x/.gitkeep': '' }, { owner: root });
+    assert.deepEqual(looks(at('')), ['0 777']);
+    node = newProject({});
+    await install({ x: '' }, { owner: root });
+    assert.deepEqual(looks(`${node.path}/project/x`), ['0 666']);
+    await install({ x: 'filled' }, { owner: root });
+    assert.deepEqual(looks(`${node.path}/project/x`), ['0 644']);
   });
 
   it('follows no symbolic link, inside a mount or as its source', async () => {
