@@ -31,7 +31,7 @@ async function checkImages(api: Api, context: RequestContext): Promise<void> {
     .filter(({ Spec }) => named.size > 0 || followsImage(Spec?.Labels));
   const found = await askRegistriesNow(
     { view, outside: manager.outside, now_ms: api.clock.now(), monotonic_ms: () => api.clock.monotonic() },
-    services,
+    services.map(withoutDoubt),
   );
   const now_ms = api.clock.now();
   const rows = services.map((service): CheckedService => {
@@ -54,3 +54,7 @@ function following(service: Service, follow: string): Service {
   const Spec = service.Spec!;
   return { ...service, Spec: { ...Spec, Labels: { ...Spec.Labels, [imageLabels.follow.name]: follow } } };
 }
+
+/** A node's image may only stand in for that of a registry that had failed. Updates wait until the leader knows; a report can ask at once. */
+const withoutDoubt = (service: Service): Service =>
+  service.ImageFallback ? { ...service, ImageFallback: { ...service.ImageFallback, IsOutdated: true } } : service;

@@ -1,3 +1,4 @@
+import { imageFallbackOf } from '../../manager/images/decide-pin.js';
 import { earliestOf } from '../../manager/reconcile/plan/plan.js';
 import type { ImageUpdateState, OperationInit, Service } from '../../model/types.js';
 import type { View } from '../../store/view.js';
@@ -35,8 +36,13 @@ export function imageVerdictOf(
 ): ImageVerdict | undefined {
   const policy = followPolicyOf(service.Spec);
   if (policy === undefined) return undefined;
-  if (findings === undefined)
-    return { code: 'no-registry', message: 'its image was built or loaded on a node, so no registry is checked' };
+  if (findings === undefined) {
+    const failure = imageFallbackOf(service)?.Cause;
+    const message = failure
+      ? `it runs a node's image, and is followed once its registry confirms that image: ${failure}`
+      : 'its image was built or loaded on a node, so no registry is checked';
+    return { code: 'no-registry', message };
+  }
   const choice = chooseCandidate(service, policy, findings, now_ms);
   if (findings.failure !== undefined) {
     const { message, since_ms } = findings.failure;

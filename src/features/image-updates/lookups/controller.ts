@@ -53,7 +53,9 @@ class ImageFallbackController implements Controller {
   #check(view: View, service: Service, now: number): ImageFallback | undefined | number {
     const fallback = imageFallbackOf(service);
     const since_ms = Date.parse(fallback?.At ?? '');
-    if (!fallback || (!fallback.IsOutdated && now - since_ms >= giveUp_ms)) return undefined;
+    // Without the fallback, a node's image counts as built, and is never followed.
+    const awaitsFollowing = followsImage(service.Spec?.Labels) && !service.Spec?.TaskTemplate?.ImagePin?.Digest;
+    if (!fallback || (!fallback.IsOutdated && !awaitsFollowing && now - since_ms >= giveUp_ms)) return undefined;
     const dueAfter = (last_ms: number) => last_ms + Math.min(Math.max(last_ms - since_ms, retry_ms.min), retry_ms.max);
     const due_ms = dueAfter(Math.max(since_ms, this.#checked_ms.get(service.ID) ?? 0));
     if (due_ms > now) return due_ms;

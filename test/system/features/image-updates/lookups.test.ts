@@ -158,6 +158,20 @@ describe('lookups of an image’s tag', () => {
     assert.deepEqual([cluster.build, await problem()], ['two', undefined]);
   });
 
+  it('that fail for days do not make a pulled image count as built', async () => {
+    putOnNode('one', 'unknown');
+    failure = limited;
+    await create('--image-follow digest');
+    await passHours(48);
+    assert.doesNotMatch(await cluster.run('service inspect web'), /was built/);
+    failure = undefined;
+    push('two');
+    Object.assign(cluster.api.backend.manager()!, { outside: { askWeb: registry.ask } });
+    assert.match((await cluster.shoal('service outdated')).out, new RegExp(digestNamed('two').slice(7, 19)));
+    await passHours(2);
+    assert.equal(cluster.build, 'two');
+  });
+
   it('say nothing of local builds, with or without internet access', async () => {
     putOnNode('own', 'local');
     await create('', 'app');
