@@ -9,7 +9,7 @@ import { privateDirectoriesScript } from './private-directories.js';
 
 /** The command line of a host's engine: a version or folder, or the machine's own. */
 export function engineCommand(host: HostLayout, options: HostOptions, engine: string | undefined): string[] {
-  const { environment = {}, usesContainerdStore = false } = engineRelease(engine);
+  const { environment = {} } = engineRelease(engine);
   const folders = [options.legacyFirewall === true ? legacyTools(host) : undefined, engineFolder(engine)];
   const path = [...folders.filter((folder) => folder !== undefined), process.env.PATH, '/usr/sbin', '/sbin'].join(':');
   return [
@@ -27,14 +27,20 @@ export function engineCommand(host: HostLayout, options: HostOptions, engine: st
     `unix://${host.engineSocket}`,
     '--cgroup-parent',
     `/${host.cgroupParent}`,
-    ...(usesContainerdStore && !hasOverlay2Images(host, options)
-      ? ['--feature', 'containerd-snapshotter=true']
-      : ['--storage-driver', 'overlay2']),
+    ...storageFlags(host, options, engine),
     '--log-level',
     'warn',
     ...(options.userNamespaces === true ? ['--userns-remap', remappedUser] : []),
     ...options.engineFlags,
   ];
+}
+
+/** An engine from a directory keeps its own default. */
+function storageFlags(host: HostLayout, options: HostOptions, engine: string | undefined): string[] {
+  const { folder, usesContainerdStore } = engineRelease(engine);
+  if (folder !== undefined) return [];
+  const hasContainerdStore = usesContainerdStore && !hasOverlay2Images(host, options);
+  return hasContainerdStore ? ['--feature', 'containerd-snapshotter=true'] : ['--storage-driver', 'overlay2'];
 }
 
 /** With user namespace remapping the engine's data is in a folder of its own. A host's own disk cannot be seen from here, so its first engine tells. */

@@ -28,7 +28,8 @@ async function archiveOf(name: string, recipe: Recipe): Promise<string> {
     for (const path of new Set([...copied, ...libraries.flat()])) {
       cpSync(path, join(root, path), { recursive: true, dereference: true });
     }
-    for (const path of recipe.programs) symlinkSync(path, join(root, 'usr/local/bin', basename(path)));
+    for (const path of recipe.programs.filter((one) => dirname(one) !== '/usr/local/bin'))
+      symlinkSync(path, join(root, 'usr/local/bin', basename(path)));
     for (const [path, text] of Object.entries(recipe.files ?? {})) {
       mkdirSync(dirname(join(root, path)), { recursive: true });
       writeFileSync(join(root, path), text, { mode: text.startsWith('#!') ? 0o755 : 0o644 });

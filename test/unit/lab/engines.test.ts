@@ -1,5 +1,8 @@
 import assert from 'node:assert/strict';
 import { engineRelease, satisfiesPackage } from '../../../src/lab/engines/releases.js';
+import type { HostOptions } from '../../../src/lab/hosts/host.js';
+import { engineCommand } from '../../../src/lab/hosts/init-script.js';
+import { LabLayout } from '../../../src/lab/layout.js';
 import { suites } from '../../runner/shards.js';
 
 describe('engines from Debian testing', () => {
@@ -18,5 +21,15 @@ describe('engines from Debian testing', () => {
       const source = engineRelease(env?.SHOAL_LAB_ENGINE).package;
       assert.ok(source?.suite !== 'testing' || source.orLater, name);
     }
+  });
+});
+
+describe('an engine from a directory', () => {
+  it('chooses its own image store', () => {
+    const options: Partial<HostOptions> = { engineFlags: [] };
+    const command = (engine?: string) =>
+      engineCommand(new LabLayout('a').host(1), options as HostOptions, engine).join(' ');
+    assert.match(command(), /--storage-driver overlay2/);
+    assert.doesNotMatch(command('/opt/docker'), /--storage-driver|--feature/);
   });
 });
