@@ -19,6 +19,7 @@ import { setDefaultProxy } from '../model/network/default-proxy.js';
 import { NodeLimitations } from '../model/node/node-limitations.js';
 import { systemRandom } from '../model/random.js';
 import { type Runtime, runtimeOf } from '../model/runtime.js';
+import { descriptorLimit } from '../network/user-space/connection-limit.js';
 import { probeWireGuard } from '../network/wireguard/interface.js';
 import { askWeb } from '../security/ask-web.js';
 import { DockerEngine } from '../worker/engine/docker-engine.js';
@@ -223,6 +224,7 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
         publishAddress: options.publishAddress,
         apiPorts: [...hosts, monitoringAddress, dashboard].flatMap((one) => (one && 'port' in one ? one.port : [])),
         sockets: { api: socket, engine: engineSocket, lostBy: lostSockets.tasks },
+        descriptorLimit: descriptorLimit(),
         kernelTools,
         kernelPlane,
         tunnelUnsupportedReason,

@@ -79,6 +79,7 @@ export class NodeWorker {
       node: {
         ...node,
         sockets: options.sockets,
+        descriptorLimit: options.descriptorLimit,
         acceptsTunnelTraffic: options.acceptsTunnelTraffic,
         balancesInKernel: options.balancesInKernel ?? false,
         publishAddress: options.publishAddress ?? '',

@@ -82,6 +82,8 @@ export interface NodeWorkerOptions
   publicPorts?: string;
   /** What containers get that mount Docker's socket. Undefined: what they name. */
   sockets?: NodeSockets | undefined;
+  /** How many files the daemon may open. Undefined: containers get the engine's limit. */
+  descriptorLimit?: number | undefined;
   /** Undefined: they are not watched. */
   disks?: NodeDisks | undefined;
   /** See AgentOptions. */

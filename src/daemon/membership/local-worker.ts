@@ -80,7 +80,7 @@ export interface WorkerDependencies
   extends Runtime,
     Pick<NodeHost, 'backUpState' | 'isInRegistry'>,
     Pick<NodeUsageOptions, 'usageFromEngine'>,
-    Pick<NodeWorkerOptions, 'sockets' | 'disks' | 'portProbe' | 'rulesCheck'> {
+    Pick<NodeWorkerOptions, 'sockets' | 'descriptorLimit' | 'disks' | 'portProbe' | 'rulesCheck'> {
   engine: Engine;
   /** See NodeHost. */
   engineAccess?: EngineAccess | undefined;
@@ -304,6 +304,7 @@ export function startLocalWorker(
     publishAddress,
     publicPorts: publicPortRange(systemTools.sysctl('net/ipv4/ip_local_port_range')),
     sockets: parts.sockets,
+    descriptorLimit: parts.descriptorLimit,
     disks: parts.disks,
     portProbe: parts.portProbe,
     tmpfsDirectory,

@@ -42,7 +42,11 @@ type DescribedNode = (NonNullable<TemplateNode> & Partial<Pick<NodeDescription, 
  */
 export function containerConfig(
   task: Task,
-  node: NodeReachability & { description: DescribedNode; sockets?: NodeSockets | undefined },
+  node: NodeReachability & {
+    description: DescribedNode;
+    sockets?: NodeSockets | undefined;
+    descriptorLimit?: number | undefined;
+  },
   files: FileMounts,
   attached: readonly AttachedNetwork[],
 ): ContainerConfig {
@@ -96,7 +100,7 @@ export function containerConfig(
       GroupAdd: nonEmpty(container.Groups),
       CapAdd: nonEmpty(container.CapabilityAdd),
       CapDrop: nonEmpty(container.CapabilityDrop),
-      Ulimits: nonEmpty(container.Ulimits.map((limit) => ({ ...limit }))),
+      Ulimits: nonEmpty(ulimits(container, node.descriptorLimit)),
       Sysctls: Object.keys(container.Sysctls).length > 0 ? container.Sysctls : undefined,
       SecurityOpt: nonEmpty(securityOptions(container.Privileges)),
       OomScoreAdj: container.OomScoreAdj || undefined,
@@ -113,6 +117,20 @@ export function containerConfig(
 /** Empty lists are omitted, so that the image's or the engine's defaults apply. */
 function nonEmpty<T>(list: readonly T[] | undefined): T[] | undefined {
   return list === undefined || list.length === 0 ? undefined : [...list];
+}
+
+/** The hard limit that Linux gives a process for which nobody has chosen one, and the one that systemd gives. */
+const openFiles = { ofKernel: 4096, ofSystemd: 524_288 };
+
+/**
+ * Engines give between 1,024 (from 29 on) and a billion open files. A container does not start with more than its engine may grant, as in LXC, and the
+ * daemon's own `descriptorLimit` shows what the machine allows.
+ */
+function ulimits({ Ulimits }: ContainerSpec, descriptorLimit = 0): ContainerSpec['Ulimits'] {
+  const stated = Ulimits.map((limit) => ({ ...limit }));
+  if (descriptorLimit <= openFiles.ofKernel || stated.some(({ Name }) => Name === 'nofile')) return stated;
+  const limit = Math.min(descriptorLimit, openFiles.ofSystemd);
+  return [...stated, { Name: 'nofile', Soft: limit, Hard: limit }];
 }
 
 /** `[""]` takes the image's entry point away. Engines drop the image's command with it, and keep that for an empty list. */

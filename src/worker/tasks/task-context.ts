@@ -19,7 +19,7 @@ import type { NodePorts } from './node-ports.js';
 /** What all task controllers of a node share. */
 export interface TaskContext extends Runtime {
   engine: Engine;
-  node: { id: string; sockets?: NodeSockets | undefined } & NodeReachability;
+  node: { id: string; sockets?: NodeSockets | undefined; descriptorLimit?: number | undefined } & NodeReachability;
   /** The node as its engine describes it. */
   description(): NodeDescription;
   /** How containers may access files of the node. */

@@ -269,6 +269,18 @@ describe('the container of a task', () => {
     assert.equal(logOf(undefined), undefined);
   });
 
+  it('may open as many files on every engine, as far as the machine allows, unless its spec has a limit', () => {
+    const limits = (descriptorLimit: number, container: ContainerSpecInit = {}) => {
+      const host = { address: '10.0.0.1', description, descriptorLimit };
+      const { Ulimits } = containerConfig(assignedTask(1, node, container), host, noFiles, []).HostConfig;
+      return Ulimits?.map(({ Name, Soft, Hard }) => `${Name}=${Soft}:${Hard}`).join();
+    };
+    assert.equal(limits(2 ** 20), 'nofile=524288:524288');
+    assert.equal(limits(20_000, { Ulimits: [{ Name: 'core' }] }), 'core=0:0,nofile=20000:20000');
+    assert.equal(limits(2 ** 20, { Ulimits: [{ Name: 'nofile', Soft: 10, Hard: 20 }] }), 'nofile=10:20');
+    assert.equal(limits(4096), undefined);
+  });
+
   it('keeps the set fields of a structure whose first field is empty', () => {
     const { Healthcheck, HostConfig } = ofTask({
       Healthcheck: { Interval: 1e9 },
