@@ -153,7 +153,7 @@ describe("the owners and modes of a project's files", function () {
     await assertAlike('after a move');
 
     await run('stack rollback shop');
-    await Promise.all([editJudge(first), onFirstNode('rm /srv/judge/cron/new')]);
+    await Promise.all([editJudge({ ...first, 'state.json': 'own' }), onFirstNode('rm /srv/judge/cron/new')]);
     await assertAlike('after a rollback');
     assert.doesNotMatch((await shoal(node(1), 'status')).stdout, /has kept project files/);
   });
