@@ -150,7 +150,7 @@ describe('a Compose project on real engines', function () {
     await run('stack', 'rm', '--detach=false', 'wiki');
     await eventually(async () => !(await run('network', 'ls')).includes('wiki_default'), 'no network');
     const mistyped = newProject({ 'compose.yml': `services: {web: {${web}, volumes: ["./dta:/data"]}}` });
-    await assert.rejects(deploy(mistyped, 'wiki'), /To keep it, mount \.\/data at \/data/);
+    await assert.rejects(deploy(mistyped, 'wiki'), /To keep it, leave \.\/data mounted at \/data/);
     await deployWithDocker();
     await awaitData();
   });
