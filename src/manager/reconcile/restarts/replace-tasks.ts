@@ -57,8 +57,10 @@ function restartEndedTask(reconciler: ServiceReconciler, slot: Slot, task: Task)
   }
   if (restartPreviousRelease(reconciler, slot, task)) return;
   if (hasSuccessor(reconciler, slot, task) || !shouldRestart(reconciler, task)) return;
-  const keepsVersion = specMatch.isUpToDate(task) || (!slot.runningTask && modelOfRestart(reconciler, slot, task));
-  if (keepsVersion && hasExited(task)) {
+  const model = modelOfRestart(reconciler, slot, task);
+  // The version that worked takes over from a failed one at once. If the two take turns, the delay comes before the failed one.
+  const isDelayed = specMatch.isUpToDate(task) ? !model : !slot.runningTask && (model || isStandIn(reconciler, task));
+  if (isDelayed && hasExited(task)) {
     reconciler.createTask(slot, { replaces: task, startAfter: restartTime(reconciler, slot, task) });
   } else if (specMatch.isUpToDate(task) || !hasRunningTask(reconciler, slot)) {
     // The task was interrupted, or its successor has another spec: no delay, and no attempt is used up.

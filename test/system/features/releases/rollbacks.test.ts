@@ -124,6 +124,19 @@ describe('a release of a stack', () => {
     assert.deepEqual((await status()).match(/^warning: .*/gm), ['warning: The update of shop_web was rolled back']);
   });
 
+  it('is rolled back only once the replica that it has failed in runs again, which waits for no restart delay', async () => {
+    const settings = 'deploy: {replicas: 2, restart_policy: {delay: 9m}}';
+    await cluster.deploy('1', settings);
+    await cluster.change(
+      `${cluster.deployment(`services: {web: {image: "${cluster.push('bad')}", ${settings}}}`)} -d`,
+      0,
+    );
+    while (cluster.store.get('Release', stored('web').Release!.DeploymentID)?.Phase !== 'rolled-back')
+      cluster.pass(0.1);
+    const states = [...cluster.store.tasksOfService(stored('web').ID)].map(({ Status }) => Status!.State);
+    assert.equal(states.filter((state) => state === 'running').length, 2);
+  });
+
   it('that was paused still has to prove itself when scaling resumes it', async () => {
     for (const tag of ['1', 'bad']) await cluster.deploy(tag, routed('update_config: {failure_action: pause}'));
     await cluster.change('service scale -d shop_web=2', 60);
