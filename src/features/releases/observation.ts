@@ -95,10 +95,10 @@ export class Observation {
     const served = [...view.tasksOfService(ServiceID)].filter(
       (task) => task.Status?.RunningAt && task.Status.RunningAt < release.CreatedAt && !isOwn(task),
     );
-    const newest = new Map(
-      served.sort((a, b) => a.CreatedIndex - b.CreatedIndex).map((task) => [slotKey(task), task.ID]),
-    );
-    const ids = new Set(newest.values());
+    // Not the newest task of a slot: after a comparison, that is the one that has lost.
+    const servedUntil = ({ Status }: Task) => (Status!.State === 'running' ? now : Date.parse(Status!.Timestamp));
+    served.sort((a, b) => servedUntil(a) - servedUntil(b) || a.CreatedIndex - b.CreatedIndex);
+    const ids = new Set(new Map(served.map((task) => [slotKey(task), task.ID])).values());
     const traffic = this.inputs.load?.of(ServiceID, ['traffic']).latest.filter(({ TaskID }) => ids.has(TaskID)) ?? [];
     if (traffic.length === 0) return undefined;
     const Requests = traffic.reduce((sum, one) => sum + one.Requests, 0);

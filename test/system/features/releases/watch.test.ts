@@ -117,6 +117,15 @@ describe('the watch of a release', () => {
       assert.equal(outcome(), '1 rolled-back');
     });
 
+  it('measures the next release against the version that has won a comparison', async () => {
+    await release({});
+    cluster.visit(20);
+    cluster.visitWithoutDatabase(60);
+    assert.equal(outcome(), '2 succeeded');
+    await cluster.ship('3', failsHalf, routed());
+    assert.equal(outcome(), '2 rolled-back');
+  });
+
   it('keeps a release whose previous version gets its first requests after the outage', async () => {
     await release({}, routed(), { isSpared: () => cluster.isDatabaseDown });
     cluster.visit(20);
