@@ -45,7 +45,12 @@ export function releaseAfter(after: Service, update: ServiceUpdate): ReleaseFiel
   const isResumed = isOwn && isPaused(before.UpdateStatus);
   if (open && !deploymentID && !isResumed && (isSame || (isOwn && keepsTasksAndRoutes(view, before, after))))
     return {
-      Release: before.Release && { ...before.Release, SkipsJobs },
+      // The release that created the service has chosen no order, and a restart needs one.
+      Release: before.Release && {
+        ...before.Release,
+        ...(!open.FormerSpecVersion && { StartsFirst: Release!.StartsFirst }),
+        SkipsJobs,
+      },
       OpenRelease: { ...open, OtherSpec: withSameChange(open.OtherSpec, before, spec) },
     };
   if (!isOwn || (isSame && !deploymentID && !(open && isResumed))) return { Release, OpenRelease: undefined };

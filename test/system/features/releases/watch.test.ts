@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { updatePolicyOf } from '../../../../src/manager/reconcile/policy.js';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isUpToDate } from '../../../../src/model/service/background-writes.js';
 import { cli } from '../../../helpers/cli.js';
@@ -116,6 +117,15 @@ describe('the watch of a release', () => {
       errors = 0.5;
       assert.equal(outcome(), '1 rolled-back');
     });
+
+  it('lets a routed service restart with start-first after its first deployment', async () => {
+    await cluster.ship('1', {}, routed());
+    cluster.visit(20);
+    assert.equal(cluster.state, '1 watching');
+    await cluster.change('service restart -d shop_web', 0);
+    assert.equal(updatePolicyOf(cluster.stored()).startFirst, true);
+    assert.equal(outcome(), '1 succeeded');
+  });
 
   it('measures the next release against the version that has won a comparison', async () => {
     await release({});
