@@ -2,6 +2,7 @@
 const benches: Record<string, () => Promise<{ run(args: string[]): Promise<unknown> }>> = {
   api: () => import('./api/run.js'),
   backup: () => import('./backup.js'),
+  builds: () => import('./builds.js'),
   cli: () => import('./cli.js'),
   converge: () => import('./converge/run.js'),
   copier: () => import('./copier.js'),

@@ -1476,6 +1476,40 @@ paths:
                 $ref: "#/components/schemas/Error"
         default:
           $ref: "#/components/responses/Error"
+  /shoal/builders:
+    get:
+      operationId: listBuilders
+      tags:
+        - Stacks
+      summary: List the nodes that build a service's image, one for each platform. The header Shoal-Builder sends a build to one of them
+      description: "Required role: operate."
+      x-required-role: operate
+      parameters:
+        - name: platforms
+          in: query
+          description: Only these, separated by commas
+          schema:
+            type: string
+        - name: constraints
+          in: query
+          description: The placement constraints of the service, as a JSON array
+          schema:
+            type: string
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: array
+                items:
+                  $ref: "#/components/schemas/Builder"
+        "401":
+          $ref: "#/components/responses/Unauthorized"
+        "403":
+          $ref: "#/components/responses/Forbidden"
+        default:
+          $ref: "#/components/responses/Error"
   /shoal/stacks/{name}/accept:
     post:
       operationId: acceptRelease
@@ -4932,6 +4966,24 @@ components:
           type: boolean
         ReadOnlyForceRecursive:
           type: boolean
+    Builder:
+      type: object
+      properties:
+        NodeID:
+          type: string
+        Name:
+          type: string
+        IsLocal:
+          type: boolean
+          description: it is the node that has responded
+        Platform:
+          type: string
+          description: "to build for; empty: the node's own"
+      required:
+        - NodeID
+        - Name
+        - IsLocal
+        - Platform
     Certificate:
       type: object
       properties:

@@ -1,6 +1,7 @@
 import * as features from '../features/routes.js';
 import { sessionRoutes } from './access/session.js';
 import { accessTokenRoutes } from './access/tokens.js';
+import { builderRoutes } from './builds/builders.js';
 import { liveRoutes } from './dashboard/live-routes.js';
 import { uiRoutes } from './dashboard/ui-routes.js';
 import type { Route } from './http/router.js';
@@ -45,5 +46,6 @@ export const routes: readonly Route[] = [
   ...uiRoutes,
   ...liveRoutes,
   ...accessTokenRoutes,
+  ...builderRoutes,
   ...Object.values<readonly Route[]>(features).flat(),
 ];

@@ -15,7 +15,7 @@ import { type AddressAccess, connectedCaller, describeCaller } from './access/ca
 import { authorizeRequest } from './access/permissions.js';
 import { restrictBackend } from './access/restricted-backend.js';
 import type { Backend } from './backend.js';
-import { restrictBuildRequest } from './builds/build-requests.js';
+import { admitBuildRequest } from './builds/build-requests.js';
 import { ReplicaHistory } from './dashboard/replica-history.js';
 import { EngineRouter } from './engine/engine-router.js';
 import { proxyRequest } from './engine/proxy.js';
@@ -228,7 +228,7 @@ async function admit(
   }
   context.caller = { ...context.caller, claims: parseClaims(request.headers) };
   api.access.endWithAccess(context.caller, request.socket, lifetime);
-  await restrictBuildRequest(api, context);
+  await admitBuildRequest(api, context);
   if (
     (route === undefined || route.isProxied) &&
     method !== 'GET' &&
@@ -254,7 +254,7 @@ async function handleRequest(
       await api.backend.manager()?.openReserve?.();
     if (match !== undefined) return await match.handle(admitted, context);
     if (await serveImageLookup(admitted, context)) return;
-    await proxyRequest(admitted, context, await api.engines.engineFor(context.path));
+    await proxyRequest(admitted, context, context.builder ?? (await api.engines.engineFor(context.path)));
   } catch (thrown) {
     sendError(api, context, thrown);
   }
@@ -278,7 +278,7 @@ async function handleUpgrade(
     const match = resolveRoute(context, router);
     const admitted = await admit(api, context, match, access, socket);
     if (match === undefined || match.isProxied) {
-      await proxyUpgrade(context, await api.engines.engineFor(context.path), socket, head);
+      await proxyUpgrade(context, context.builder ?? (await api.engines.engineFor(context.path)), socket, head);
     } else if (request.method === 'GET' || request.method === 'HEAD') {
       context.upgrade = { socket, head };
       await match.handle(admitted, context); // most ignore the offer: curl --http2 offers HTTP/2 with every request

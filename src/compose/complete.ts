@@ -1,6 +1,6 @@
 import type { PortConfig } from '../model/api-types.js';
 import { formatDuration } from '../model/units.js';
-import { errorAt, errorIn } from './document.js';
+import { errorIn } from './document.js';
 import { noteDifference, type Project, resolveNodePath } from './project.js';
 import type { ComposeVolume, Model } from './schema.js';
 import { type ComposeService, startedFirst, type WrittenService } from './schema-service.js';
@@ -61,12 +61,6 @@ export function withAbsoluteDevices(
 /** Throws `ComposeError` with file, line and remedy for what a service that is deployed cannot have. */
 export function checkDeployable(project: Project, name: string, service: ComposeService): void {
   for (const container of [service, ...(service.pre_start ?? [])]) RefusedValue.throwAny(container);
-  if ((service.build?.platforms?.length ?? 0) > 1) {
-    // Builds run on the engine of one node, for its platform.
-    const keys = ['services', name, 'build', 'platforms'];
-    const remedy = 'for several platforms, build with docker buildx, push the image, and remove build';
-    throw errorAt(project.documents, keys, `${keys.join('.')} must be one platform: ${remedy}`);
-  }
   checkMergedPorts(project, name, service);
 }
 

@@ -4,7 +4,7 @@ import { depth_max, type Meter, measure } from './limits.js';
 import { extendService } from './merge.js';
 import { isRelativePath, resolveBindSource, resolveProjectPath } from './project.js';
 import type { WorkloadSection } from './schema.js';
-import { isRemoteContext } from './schema-build.js';
+import { isRemoteContext, withAbsoluteBuildPaths } from './schema-build.js';
 import type { WrittenService } from './schema-service.js';
 import type { Folders } from './surroundings.js';
 import { FieldError } from './validators.js';
@@ -61,11 +61,9 @@ export function localFile(path: string, keys: readonly string[]): string {
 /** For a service of a file in another directory. */
 export function withAbsolutePaths(service: WrittenService, folders: Folders): WrittenService {
   const { build, volumes, env_file: envFiles, label_file: labelFiles, pre_start: steps } = service;
-  const { context } = build ?? {};
   return {
     ...service,
-    ...(context !== undefined &&
-      !isRemoteContext(context) && { build: { ...build, context: resolveProjectPath(context, folders) } }),
+    ...(build && { build: withAbsoluteBuildPaths(build, (path) => resolveProjectPath(path, folders)) }),
     ...(steps && { pre_start: steps.map((step) => withAbsolutePaths(step, folders)) }),
     ...(envFiles && {
       env_file: envFiles.map((file) => ({ ...file, path: resolveProjectPath(file.path, folders) })),

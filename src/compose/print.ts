@@ -5,7 +5,7 @@ import { labelledComposeKeys } from '../model/service/container-options/compose-
 import { formatDuration } from '../model/units.js';
 import { type Project, resolveBindSource, resolveProjectPath } from './project.js';
 import { resolveScalar, TypedScalar } from './scalars.js';
-import { type ComposeBuild, isRemoteContext } from './schema-build.js';
+import { withAbsoluteBuildPaths } from './schema-build.js';
 import { type ComposeService, startedFirst } from './schema-service.js';
 import type { ComposeMount } from './short-syntax.js';
 import { InterpolatedText } from './validators.js';
@@ -111,7 +111,7 @@ function toComposeService(service: ComposeService, project: Project): unknown {
     ...(ports && { ports: (project.documents.length > 1 ? byPublished(ports) : ports).map(toComposePort) }),
     ...(hosts && { extra_hosts: hosts.map(([host, address]) => `${host}:${address}`) }),
     ...(steps?.length && { pre_start: new Verbatim(steps.map((step) => toComposeService(step, project))) }),
-    ...(build && { build: withAbsoluteContext(build, project) }),
+    ...(build && { build: withAbsoluteBuildPaths({ context: '.', ...build }, (path) => resolveProjectPath(path, project)) }),
     ...Object.fromEntries(verbatim.map(([key, value]) => [key, new Verbatim(value)])),
     ...(dependencies && {
       depends_on: [...dependencies.values()].every((one) => isDeepStrictEqual(one, startedFirst))
@@ -140,11 +140,6 @@ export function formatTmpfs({ target = '', read_only: isReadOnly, tmpfs = {} }: 
     ...options,
   ];
   return all.length === 0 ? target : `${target}:${all.join(',')}`;
-}
-
-function withAbsoluteContext(build: ComposeBuild, folders: Project): ComposeBuild {
-  const { context = '.' } = build;
-  return isRemoteContext(context) ? build : { ...build, context: resolveProjectPath(context, folders) };
 }
 
 /** The order that Docker's client produces when it merges files. */

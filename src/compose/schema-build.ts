@@ -71,6 +71,7 @@ const elsewhere = (what: string) =>
 const longBuild = object(
   {
     context: string,
+    additional_contexts: keyValues(),
     dockerfile: string,
     dockerfile_inline: string,
     args: nullableKeyValues(),
@@ -90,14 +91,13 @@ const longBuild = object(
     sbom: ignoredField('build.sbom has no effect: images of the engine have no attestations'),
     secrets: array(secretReference),
     shm_size: bytes,
+    ssh: keyValues(),
     ulimits: mapping(resourceLimit),
   },
   {
     replacements: {
-      additional_contexts: elsewhere('copy those files into the build context'),
       entitlements: elsewhere('remove the key'),
       privileged: elsewhere('remove the key'),
-      ssh: elsewhere('pass a key or token in secrets'),
     },
   },
 );
@@ -112,4 +112,21 @@ export type ComposeBuild = Infer<typeof longBuild>;
 /** Whether the engine itself gets the context: a repository or an archive at an address. */
 export function isRemoteContext(context: string): boolean {
   return /^(?:https?|git|ssh):\/\/|^git@|^github\.com\//.test(context);
+}
+
+/** Whether a context is a directory of the client. */
+export const isLocalContext = (context: string): boolean =>
+  !isRemoteContext(context) && !/^service:|^[\w-]{2,}:\/\//.test(context);
+
+export function withAbsoluteBuildPaths(build: ComposeBuild, resolve: (path: string) => string): ComposeBuild {
+  const { context, additional_contexts: others, ssh } = build;
+  const absolute = (path: string) => (isLocalContext(path) ? resolve(path) : path);
+  const resolveAll = (paths: ReadonlyMap<string, string>) =>
+    new Map(Array.from(paths, ([name, path]) => [name, path && absolute(path)]));
+  return {
+    ...build,
+    ...(context !== undefined && { context: absolute(context) }),
+    ...(others && { additional_contexts: resolveAll(others) }),
+    ...(ssh && { ssh: resolveAll(ssh) }),
+  };
 }

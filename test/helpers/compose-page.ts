@@ -13,7 +13,7 @@ const seeSecrets = 'See [Secrets and configs](../guide/secrets.md)';
 
 /** Keys that become fields of the service's specification. */
 const meanings: Readonly<Record<string, string>> = {
-  build: 'The image is [built](images.md#builds) on one node and copied to the others',
+  build: 'The image is [built](images.md#builds) on one node of each architecture, and copied to the others',
   cap_add: asOnOneMachine,
   cap_drop: asOnOneMachine,
   cgroupns_mode: 'Same as `cgroup`',

@@ -3,6 +3,8 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
+export const switchingProtocols = 'HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: h2c\r\n\r\n';
+
 export interface Recorded {
   method: string;
   /** Without the version prefix and the query. */
@@ -50,12 +52,13 @@ export async function startFakeDaemon(routes: Record<string, Answer> = {}): Prom
       path: url.pathname.replace(/^\/v1\.\d+/, ''),
       query: Object.fromEntries(url.searchParams),
       headers: incoming.headers,
-      body: text === '' || text.includes('\0') ? undefined : JSON.parse(text), // a build sends an archive
+      body: text === '' || text.includes('\0') ? undefined : JSON.parse(text), // an archive is no JSON
       text,
     };
     requests.push(request);
     respond(answerTo(routes, request, response), response);
   });
+  server.on('upgrade', (_request, connection) => connection.end(switchingProtocols).resume()); // the session of a build
   await new Promise<void>((resolve) => server.listen(socket, resolve));
   return {
     host: `unix://${socket}`,

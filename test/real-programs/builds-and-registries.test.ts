@@ -103,25 +103,29 @@ describe('builds, and a registry that wants a login (Debian’s docker-registry)
     await dockerOutput(manager(), 'service', 'rm', ...services);
   });
 
-  for (const [builder, DOCKER_BUILDKIT] of Object.entries({ buildkit: '1', classic: '0' })) {
-    it(`a stack is built from an image of the registry (${builder}), and runs on a node that did not build it`, async () => {
-      const project = join(folder, builder);
-      mkdirSync(project);
-      writeFileSync(join(project, 'Dockerfile'), `FROM ${await publish(builder, localRegistry)}\nCOPY builder /\n`);
-      writeFileSync(join(project, 'builder'), builder);
-      const web = {
-        build: '.',
-        stop_grace_period: '0s',
-        deploy: { placement: { constraints: ['node.role==worker'] } },
-      };
-      writeFileSync(join(project, 'compose.yml'), JSON.stringify({ services: { web } }));
-      const deploy = ['stack', 'deploy', '-d', '-c', join(project, 'compose.yml'), builder];
-      await run(shoal, deploy, { env: { ...envOf('b'), DOCKER_BUILDKIT } });
-      await converged(manager(), `${builder}_web`, 1);
-      const [task] = await runningOf(manager(), `${builder}_web`);
-      assert.equal(await dockerOutput(manager(), 'exec', `${builder}_web.1.${task!.ID}`, 'cat', '/builder'), builder);
-    });
-  }
+  it('a stack is built from an image of the registry, runs on a node that did not build it, and is built again only for a new base', async () => {
+    const builder = 'built';
+    const project = join(folder, builder);
+    mkdirSync(project);
+    writeFileSync(join(project, 'Dockerfile'), `FROM ${await publish(builder, localRegistry)}\nCOPY builder /\n`);
+    writeFileSync(join(project, 'builder'), builder);
+    const web = {
+      build: '.',
+      stop_grace_period: '0s',
+      deploy: { placement: { constraints: ['node.role==worker'] } },
+    };
+    writeFileSync(join(project, 'compose.yml'), JSON.stringify({ services: { web } }));
+    const deploy = ['stack', 'deploy', '-d', '-c', join(project, 'compose.yml'), builder];
+    const deployStack = () => run(shoal, deploy, { env: { ...envOf('b'), XDG_CACHE_HOME: folder } });
+    await deployStack();
+    await converged(manager(), `${builder}_web`, 1);
+    const [task] = await runningOf(manager(), `${builder}_web`);
+    assert.equal(await dockerOutput(manager(), 'exec', `${builder}_web.1.${task!.ID}`, 'cat', '/builder'), builder);
+    assert.match(await deployStack(), /^Image built-web:latest is up to date$/m);
+    await as('a', 'docker', 'tag', 'built-web', `${localRegistry}/built:1`);
+    for (const command of ['push', 'rmi']) await as('a', 'docker', command, `${localRegistry}/built:1`);
+    assert.match(await deployStack(), /^Building image built-web:latest$/m);
+  });
 
   it('dockerode builds with BuildKit through the daemon, and its session answers for the login', async () => {
     const context = join(folder, 'dockerode');

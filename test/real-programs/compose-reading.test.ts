@@ -27,8 +27,7 @@ const corpus = process.env.COMPOSE_CORPUS ?? join(packageRoot(), '..', 'shared',
 
 /** What Compose reads and a cluster cannot do: each with a remedy and the line. */
 const refusals = [
-  /property (?:models|provider|use_api_socket|additional_contexts|entitlements|privileged|ssh) is not allowed; .+ \(.+:\d+\)$/,
-  /platforms must be one platform: .+ \(.+:\d+\)$/,
+  /property (?:models|provider|use_api_socket|entitlements|privileged) is not allowed; .+ \(.+:\d+\)$/,
   /is published twice: .+ \(.+:\d+\)$/,
 ];
 

@@ -128,7 +128,12 @@ describe('the disks of real engines, with default settings', function () {
       );
       const owners = await cached();
       const stack = `shop${DOCKER_BUILDKIT}`;
-      for (let left = 3; left > 0; left--) await build(`shoal stack deploy --detach -c compose.yml ${stack}`);
+      // Only Docker's client still uses the classic builder, as with the token of a stack.
+      const image = `${stack}-web`;
+      const byDocker = `id=$(docker build -q --label shoal.build=${stack} -t ${image} web) && docker tag $id ${image}:shoal-$(echo $id | cut -c8-19)`;
+      const deploy = `shoal stack deploy --detach -c compose.yml ${stack}`;
+      for (let left = 3; left > 0; left--)
+        await build(DOCKER_BUILDKIT === '1' ? deploy : `${byDocker} && ${deploy} --no-build`);
       assert.equal((await prune('-f', manager().name)).Reclaimed, 0);
       await run('stack', 'rm', stack);
       assert.equal((await prune('-f', manager().name)).Reclaimed, 0);

@@ -77,6 +77,17 @@ describe('deployments from a real Gitea, on a real engine', function () {
     assert.equal((await push(shopRelease('5'))).State, 'succeeded');
   });
 
+  itInFull("build on another service's image by its name in the file, and again when that changes", async () => {
+    const files = shopFiles('shop');
+    const base = '  base: {build: base, image: team/base, deploy: {replicas: 0}}\n';
+    const commit = (mark: string) => ({ 'base/Dockerfile': `FROM shoal/web:1\nRUN echo -n ${mark} >/www/cart` });
+    await push({ ...commit('old'), 'compose.yaml': files['compose.yaml'] + base, 'web/Dockerfile': 'FROM team/base' });
+    assert.equal(await pageOf(lab(), 'shop'), 'old');
+    await push(commit('new'));
+    assert.equal(await pageOf(lab(), 'shop'), 'new');
+    await push({ ...files, ...shopRelease('5') });
+  });
+
   itInFull("cannot build on another stack's image", async () => {
     const client = new Docker({ socketPath: host().apiSocket });
     const container = await client.createContainer({ Image: 'shoal/web:1', Labels: { 'shoal.build': 'bank' } });

@@ -42,6 +42,8 @@ describe("a team with only its stack's token, on a real engine", function () {
 
   const write = (name: string, content: string | Buffer) => writeFileSync(servers.at(`project/${name}`), content);
   const writeDockerfile = (step: string) => write('Dockerfile', `FROM shoal/web:1\n${step}\n`);
+  const giveDockerTokenOf = ({ env }: RemoteClient) =>
+    write('config.json', JSON.stringify({ HttpHeaders: { Authorization: `Bearer ${env.SHOAL_TOKEN}` } }));
   async function run(script: string, client = team, expectedCode = 0): Promise<string> {
     const { code, stdout, stderr } = await client.sh(`set -e; cd ${servers.at('project')}; ${script}`);
     assert.equal(code, expectedCode, `${script}\n${stdout}${stderr}`);
@@ -67,7 +69,7 @@ describe("a team with only its stack's token, on a real engine", function () {
     write('compose.yml', shopFile('image: shoal/web:1'));
     await run(`${deploy} shop`, remote.socket());
     team = await remote.token('team', '--role', 'operate', '--stack', 'shop', '--allow-builds');
-    write('config.json', JSON.stringify({ HttpHeaders: { Authorization: `Bearer ${team.env.SHOAL_TOKEN}` } }));
+    giveDockerTokenOf(team);
   });
 
   it("deploys, rolls back and scales with Docker's client", async () => {
@@ -77,12 +79,12 @@ describe("a team with only its stack's token, on a real engine", function () {
     await converged(host(), 'shop_web', 2);
   });
 
-  it('builds with both builders, rolls back, scales and runs a one-off task', async () => {
+  it('builds, rolls back, scales and runs a one-off task', async () => {
     write('compose.yml', shopFile('build: .', database));
-    for (const builder of [0, 1]) {
-      writeDockerfile(`RUN echo ${builder} >/release`);
-      await run(`DOCKER_BUILDKIT=${builder} ${deploy} shop`);
-      assert.equal(await run('shoal exec shop_web cat /release'), `${builder}\n`);
+    for (const release of [0, 1]) {
+      writeDockerfile(`RUN echo ${release} >/release`);
+      await run(`${deploy} shop`);
+      assert.equal(await run('shoal exec shop_web cat /release'), `${release}\n`);
     }
     await run('shoal stack rollback --detach=false shop; shoal service scale -d shop_web=2');
     assert.equal(await run('shoal run shop_web cat /release /run/secrets/key /settings'), '0\nsecret\nconfig\n');
@@ -113,14 +115,12 @@ describe("a team with only its stack's token, on a real engine", function () {
 
   it("is told why a build is refused: no grant, the host's network, or a name of others", async () => {
     writeDockerfile('RUN --network=host true');
-    assert.match(
-      await refusal(`DOCKER_BUILDKIT=1 ${deploy} shop`),
-      /network.host is not allowed|Unknown flag: network/,
-    );
+    assert.match(await refusal(`${deploy} shop`), /network.host is not allowed|Unknown flag: network/);
     write('large', randomBytes(2 ** 24)); // the refusal arrives during the upload
     const plain = await remote.token('plain', '--role', 'operate', '--stack', 'shop');
-    for (const builder of [0, 1])
-      assert.match(await refusal(`DOCKER_BUILDKIT=${builder} ${deploy} shop`, plain), /--allow-builds/);
+    giveDockerTokenOf(plain);
+    for (const line of [`${deploy} shop`, `DOCKER_BUILDKIT=0 ${docker} build -t shop-tool .`])
+      assert.match(await refusal(line, plain), /--allow-builds/);
     write('compose.yml', shopFile('build: { context: ., network: host }'));
     assert.match(await refusal(`${deploy} shop`), /networkmode=host needs the role admin/);
     write('compose.yml', shopFile('build: { context: ., tags: [bank-db] }'));

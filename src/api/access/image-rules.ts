@@ -8,6 +8,7 @@ import { isUsualForLocalImage } from '../../model/service/registry-failure.js';
 import type { Service, ServiceSpec } from '../../model/types.js';
 import { restorableSpecs } from '../../store/restorable-specs.js';
 import { type View, wholeView } from '../../store/view.js';
+import { engineOfBuilder } from '../builds/builders.js';
 import { getJSON } from '../engine/engine-request.js';
 import { registryWait_ms } from '../engine/registry-lookups.js';
 import { type Api, type RequestContext, requireManager } from '../http/request-context.js';
@@ -72,15 +73,16 @@ export async function authorizeImage(
   );
 }
 
-/** Whether this node has an image of that name which no registry provides, and which a build for the stack may read. */
-export async function isLocalBaseImage(api: Api, stack: string, name: string): Promise<boolean> {
-  const [image, nodes, { keepAlive, watch }] = [normaliseImageName(name), nodeImageNames(api), api.engines.local];
+/** Whether the builder has an image of that name which no registry provides, and which a build for the stack may read. */
+export async function isLocalBaseImage(api: Api, stack: string, name: string, builderID: string): Promise<boolean> {
+  const [image, nodes] = [normaliseImageName(name), nodeImageNames(api)];
+  const { keepAlive, watch } = await engineOfBuilder(api, builderID);
   const { body } = await watch.waitFor(getJSON(keepAlive, `/images/${encodeURI(image)}/json`));
   const { RepoTags, Config } = Object(body) as { RepoTags?: string[]; Config?: { OnBuild?: string[] } };
   // The image's ONBUILD instructions could name others.
   if (!nodes || !RepoTags?.map(normaliseImageName).includes(image) || Config?.OnBuild?.length) return false;
   const question = await askAboutImage(api, nodes, { image, previous: null, auth: '' }, registryWait_ms.client);
-  if (question.found.length === 0 || question.silent.includes(api.backend.local().nodeID)) return false;
+  if (question.found.length === 0 || question.silent.includes(builderID)) return false;
   const access = new ImageAccess(wholeView(requireManager(api).view), stack, image, false);
   const doubtful = question.found.filter((one) => !access.needsNoRegistry(one));
   if (doubtful.some(({ origin }) => origin !== 'unknown')) return false;

@@ -9,6 +9,7 @@ import type { View } from '../../store/view.js';
 import type { Caller } from '../access/caller.js';
 import { limitedError } from '../access/volume-rules.js';
 import { getJSON } from '../engine/engine-request.js';
+import type { EngineConnections } from '../engine/engine-router.js';
 import { type Api, requireManager } from '../http/request-context.js';
 import { existingStacks, isKeptApart } from '../volumes/volume-stacks.js';
 
@@ -20,13 +21,14 @@ const plainName = /^[a-z\d][\w.:/-]*$/;
 /** Throws `forbidden` unless each name is of a build of the caller's stacks, or is one that nobody else uses. `imageID`: if it is known yet. */
 export async function authorizeImageNames(
   api: Api,
+  engine: EngineConnections,
   caller: Caller,
   stack: string,
   names: readonly string[],
   imageID = '',
 ): Promise<void> {
   if (names.length === 0) throw limitedError(caller, 'a build needs an image name');
-  const [view, tags] = await Promise.all([requireManager(api).read(), listTags(api)]);
+  const [view, tags] = await Promise.all([requireManager(api).read(), listTags(engine)]);
   const isOwn = (tag: { stack: string }) => matchesStack(caller.stack, tag.stack);
   for (const name of names.map(normaliseImageName)) {
     const repository = repositoryOf(name);
@@ -69,9 +71,8 @@ const isUsedByOthers = ({ stack }: Caller, view: View, repository: string) =>
     (spec) => !matchesStack(stack, spec.Labels[stackLabel] ?? '') && repositoryOf(imageNameOf(spec)) === repository,
   );
 
-/** The names of this node's images, each with the stack that it was built for, or ''. */
-async function listTags(api: Api): Promise<{ name: string; stack: string }[]> {
-  const { keepAlive, watch } = api.engines.local;
+/** The names of an engine's images, each with the stack that it was built for, or ''. */
+async function listTags({ keepAlive, watch }: EngineConnections): Promise<{ name: string; stack: string }[]> {
   const { body } = await watch.waitFor(getJSON(keepAlive, '/images/json'));
   if (!Array.isArray(body)) throw new ShoalError('unavailable', 'the engine did not list its images');
   return (body as { RepoTags?: string[]; Labels?: Record<string, string> }[]).flatMap(({ RepoTags, Labels }) =>

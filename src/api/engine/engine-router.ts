@@ -141,6 +141,12 @@ export class EngineRouter {
     return isLocal ? this.local : this.engineOfNode(node);
   }
 
+  async engineOf(nodeID: string): Promise<EngineConnections> {
+    if (nodeID === this.backend.local().nodeID) return this.local;
+    await this.syncIndex();
+    return this.engineOfNode(nodeID);
+  }
+
   /**
    * The engine that created an exec. If it was created through another manager, all nodes with tasks are asked. If two of them claim it, one is lying
    * to get the exec's input, so neither is used.

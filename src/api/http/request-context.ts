@@ -8,7 +8,7 @@ import type { AccessControl, ConnectionGrant } from '../access/access-control.js
 import type { Caller } from '../access/caller.js';
 import type { Backend, ManagerBackend } from '../backend.js';
 import type { ReplicaHistory } from '../dashboard/replica-history.js';
-import type { EngineRouter } from '../engine/engine-router.js';
+import type { EngineConnections, EngineRouter } from '../engine/engine-router.js';
 import type { RegistryLookup, RegistryLookups } from '../engine/registry-lookups.js';
 import type { MetricsRegistry } from '../metrics/metrics-registry.js';
 import type { Monitoring } from '../metrics/monitoring.js';
@@ -52,6 +52,8 @@ export interface RequestContext {
   response: ServerResponse;
   /** Known once the request was admitted. */
   caller: Caller;
+  /** For a step of a build that may run on another node. */
+  builder?: EngineConnections;
   /** Aborted once the response is complete or the client has disconnected. Everything that a response uses must end with it. */
   closed: AbortSignal;
   /** Minor of the API version that the client speaks: 47 for v1.47. */

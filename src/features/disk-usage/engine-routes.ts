@@ -6,11 +6,11 @@ import { messageOf } from '../../model/errors.js';
 import { buildLabel, isVersionName, repositoryOf } from '../../model/service/image-name.js';
 import { tryParseJSON } from '../../model/text.js';
 
-/** Tells this node when a build for a stack ran, so that its build cache can expire with it. */
+/** Tells the builder when a build for a stack ran, so that its build cache can expire with it. */
 export async function forwardBuild(api: Api, context: RequestContext): Promise<void> {
-  const { query } = context;
+  const { query, builder = api.engines.local } = context;
   const StartedAt = Date.now(); // the engine's clock, not the cluster's
-  await proxyRequest(api, context, api.engines.local);
+  await proxyRequest(api, context, builder);
   const build = {
     Tag: query.get('t') ?? '',
     StartedAt,
@@ -18,7 +18,7 @@ export async function forwardBuild(api: Api, context: RequestContext): Promise<v
     UsesBuildKit: query.get('version') === '2',
   };
   const manager = api.backend.manager();
-  const node = manager?.view.get('Node', api.backend.local().nodeID);
+  const node = manager?.view.get('Node', builder.nodeID || api.backend.local().nodeID);
   if (!manager || !node || !(buildLabel in Object(tryParseJSON(query.get('labels') ?? '')))) return;
   try {
     await nodeDiskClient(manager.nodes.endpointOf(node)).recordBuild(build);

@@ -1,4 +1,12 @@
-import type { GitBuild, GitRun, GitRunOptions, GitRunState, GitSecrets, GitSettings } from '../../model/types.js';
+import type {
+  GitBuild,
+  GitBuildInit,
+  GitRun,
+  GitRunOptions,
+  GitRunState,
+  GitSecrets,
+  GitSettings,
+} from '../../model/types.js';
 
 // The daemon and git-program.ts speak HTTP/2 over the program's standard input and output. So the engine stores no credentials, and the container
 // needs no socket of the node. The program opens a stream for each call, and for each connection to the API.
@@ -40,7 +48,7 @@ export interface DeployJob extends Pick<GitSecrets, 'Variables' | 'AgeIdentity' 
 /** What the program has found out so far. */
 export interface ProgramReport extends Partial<Pick<GitRun, 'Commit' | 'Author' | 'Subject' | 'Digest'>> {
   KnownHosts?: string;
-  Builds?: Record<string, GitBuild>;
+  Builds?: Record<string, GitBuildInit>;
 }
 
 export interface ProgramResult {
@@ -63,8 +71,8 @@ export interface DaemonCalls {
   report(report: ProgramReport): Promise<void>;
   /** Rejects with advice unless the stack may build images. `isLimited`: the run lacks the role admin. */
   requireBuilds(): Promise<{ isLimited: boolean }>;
-  /** Whether the leader has an image of this name that comes from no registry, and that the stack may build on. */
-  isLocalBase(image: string): Promise<boolean>;
+  /** Whether the builder has an image of this name that comes from no registry, and that the stack may build on. */
+  isLocalBase(image: string, builderID: string): Promise<boolean>;
   finish(result: ProgramResult): Promise<void>;
 }
 

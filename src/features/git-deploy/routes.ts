@@ -42,7 +42,7 @@ function attachWatcher(manager: ManagerBackend | undefined, api: Api): void {
   if (manager === undefined || startGit === undefined) return;
   const isLeader = () => manager.managers().get(api.backend.local().nodeID)?.leader === true;
   const { clock, log, serve } = api;
-  const isLocalBase = (stack: string, image: string) => isLocalBaseImage(api, stack, image);
+  const isLocalBase = isLocalBaseImage.bind(undefined, api);
   watchers.set(api, new GitWatcher({ manager, startGit, isLocalBase, clock, log, serve }, isLeader));
 }
 

@@ -4,6 +4,7 @@ import { nodeEncryptionLabel } from '../network/node-encryption.js';
 import { proxySubnetLabel } from '../network/proxy-subnet.js';
 import { tunnelSubnetLabel } from '../network/tunnel-subnet.js';
 import { acceptedLimitationLabel } from '../node/accepted-limitations.js';
+import { builderLabel } from '../node/builders.js';
 import { diskLabels } from '../node/disk-labels.js';
 import { massSilenceLabels } from '../node/mass-silence-labels.js';
 import { poweredOffLabel } from '../node/powered-off.js';
@@ -55,6 +56,7 @@ export const labelTable: readonly LabelRow[] = [
   ...containerOptions,
   ...networkOptionLabels,
   allowPrivilegedLabel,
+  builderLabel,
   acceptedLimitationLabel,
   poweredOffLabel,
   tunnelSubnetLabel,

@@ -11,7 +11,7 @@ const architectures: Readonly<Record<string, string>> = {
   i686: '386',
 };
 
-function architectureOf(name: string): string {
+export function architectureOf(name: string): string {
   const lower = name.toLowerCase();
   return Object.hasOwn(architectures, lower) ? architectures[lower]! : lower;
 }

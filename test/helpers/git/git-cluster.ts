@@ -10,13 +10,14 @@ import { buffer } from 'node:stream/consumers';
 import { setTimeout } from 'node:timers/promises';
 import { WebhookReceiver } from '../../../src/features/git-deploy/dispatcher.js';
 import type { DispatcherContext } from '../../../src/manager/dispatcher/dispatcher-feature.js';
-import { complete } from '../../../src/model/encoding/codec.js';
+import { complete, encode } from '../../../src/model/encoding/codec.js';
 import { packageRoot } from '../../../src/model/package-root.js';
 import type { Problem } from '../../../src/model/status/report.js';
 import type { GitRunStatus } from '../../../src/model/types.js';
 import { type CliEnvironment, type CliResult, cli } from '../cli.js';
 import { StackCluster } from '../deployments/stack-cluster.js';
 import { eventually } from '../eventually.js';
+import { switchingProtocols } from '../fake-daemon.js';
 import { type TreeChanges, WorkTree } from './work-tree.js';
 
 /** A `StackCluster` with the real git as client and as server, but without containers. Its clock stands still while git runs. */
@@ -120,9 +121,14 @@ export class GitCluster extends StackCluster {
       const image = images.find((name) => pathname.endsWith(`/images/${name}/json`));
       if (image) return response.end(JSON.stringify({ RepoTags: [image] }));
       if (pathname.endsWith('/images/json')) return response.end('[]');
+      if (pathname.endsWith('/session')) return request.socket.end(switchingProtocols);
       if (!pathname.endsWith('/build')) return handle(request, response);
       builds.push(searchParams);
-      const output = JSON.stringify({ stream: `${searchParams.get('buildargs')}\n`, error: 'as planned' });
+      const Logs = [{ Text: Buffer.from(searchParams.get('buildargs')!) }];
+      const output = JSON.stringify({
+        aux: Buffer.from(encode('BuildStatus', { Logs })).toString('base64'),
+        error: 'as planned',
+      });
       return request.on('end', () => response.end(output));
     };
     return builds;

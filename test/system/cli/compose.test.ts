@@ -139,16 +139,6 @@ describe('a compose file', () => {
       /service web: no image specified \(\/s\/c\.yml:2\)/,
     ],
     [
-      'a build that needs an agent for keys',
-      'services:\n  web:\n    build:\n      context: .\n      ssh: [default]',
-      /services\.web\.build Additional property ssh is not allowed; pass a key or token in secrets; .*\(\/s\/c\.yml:5\)/,
-    ],
-    [
-      'a build for several platforms',
-      'services:\n  web:\n    build:\n      context: .\n      platforms: [linux/amd64, linux/arm64]',
-      /services\.web\.build\.platforms must be one platform: .*\(\/s\/c\.yml:5\)/,
-    ],
-    [
       'services that wait for each other',
       'services: {a: {image: a, depends_on: [b]}, b: {image: a, depends_on: [a]}}',
       /services wait for each other, so none of them could start: a → b → a \(\/s\/c\.yml:1\)/,

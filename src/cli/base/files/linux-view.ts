@@ -27,9 +27,8 @@ export class LinuxView {
     private readonly isWindows = process.platform === 'win32',
   ) {}
 
-  /** `inner`: below the root, with forward slashes; '' for the root itself. `stats` are of `lstat`. */
-  describe(inner: string, stats: fs.Stats | fs.BigIntStats): LinuxFile {
-    const path = join(this.root, inner);
+  /** `inner`: below the root, with forward slashes; '' for the root itself. `stats` are of `lstat`. `path`: for a name that is not UTF-8. */
+  describe(inner: string, stats: fs.Stats | fs.BigIntStats, path: fs.PathLike = join(this.root, inner)): LinuxFile {
     if (stats.isSymbolicLink()) return { mode: 0o777, link: fs.readlinkSync(path).replaceAll(sep, '/') };
     const mode = this.isWindows ? (stats.isDirectory() ? 0o755 : 0o644) : Number(stats.mode) & 0o7777;
     if (!stats.isFile()) return { mode };
@@ -83,7 +82,7 @@ export function describeAsOnLinux(git: GitFiles, path: string): LinuxFile | unde
   return stats?.isFile() && stats.nlink > 0 ? new LinuxView(git, path).describe('', stats) : undefined;
 }
 
-function firstBytesOf(path: string): string {
+function firstBytesOf(path: fs.PathLike): string {
   const [file, bytes] = [fs.openSync(path, 'r'), Buffer.alloc(256)];
   try {
     return bytes.toString('latin1', 0, fs.readSync(file, bytes));

@@ -1,6 +1,7 @@
 import { copyFile, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { homedir, tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
+import { userCacheDirectory } from '../../../cli/base/files/cache-directory.js';
 import type { ServerArchitecture } from '../../../cli/packaging/runtime.js';
 import { type Build, installedBuild } from '../../../model/build.js';
 import { measureFile, type PackedInstallation } from '../package/pack.js';
@@ -26,12 +27,7 @@ export class PackageCache {
 async function packClient(architecture: string): Promise<PackedInstallation> {
   const { buildServerPackage } = await import('../../../cli/packaging/server-package.js');
   const { installationDigest } = await import('../../../cli/packaging/tree.js');
-  const { XDG_CACHE_HOME, LOCALAPPDATA } = process.env;
-  const cached = join(
-    XDG_CACHE_HOME || LOCALAPPDATA || join(homedir(), '.cache'),
-    'shoal',
-    `${basename(architecture)}.deb`,
-  );
+  const cached = join(userCacheDirectory({ HOME: homedir(), ...process.env })!, `${basename(architecture)}.deb`);
   const [build, digest] = [installedBuild(), installationDigest()];
   const stampOf = ({ Package }: PackedInstallation) => `${digest} ${Package.SHA256}`;
 

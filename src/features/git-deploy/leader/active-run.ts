@@ -91,7 +91,7 @@ export class ActiveRun {
           log: async (text) => this.#log.add(String(text)),
           report: (report) => this.#record(report),
           requireBuilds: () => this.#requireBuilds(),
-          isLocalBase: (image) => context.isLocalBase(source.ID, String(image)),
+          isLocalBase: (image, builderID) => context.isLocalBase(source.ID, String(image), String(builderID)),
         },
         serveAPI: (connection) => context.serve(connection, { tokenID: source.TokenID, stack: source.ID }),
         clock: context.clock,

@@ -11,7 +11,7 @@ import { removeLogsOfFormerRuns } from '../run-logs.js';
 export interface GitContext extends Pick<Api, 'clock' | 'log' | 'serve'> {
   manager: ManagerBackend;
   startGit(): Promise<Duplex>;
-  isLocalBase(stack: string, image: string): Promise<boolean>;
+  isLocalBase(stack: string, image: string, builderID: string): Promise<boolean>;
 }
 
 export async function storeGitChanges({ manager, clock }: GitContext, Operations: OperationInit[]): Promise<void> {

@@ -1,8 +1,4 @@
-import { readFile } from 'node:fs/promises';
-import { resolve } from 'node:path';
-import type { Project } from '../../../compose/project.js';
-import { type ComposeBuild, isRemoteContext } from '../../../compose/schema-build.js';
-import { defaultDockerfile } from '../../stacks/cli/build/build-images.js';
+import type { PlannedBuild } from '../../stacks/cli/build/plan-builds.js';
 import { redeployCommand } from '../wording.js';
 
 // A builder reads any image that its engine has, whichever stack that belongs to. So a build pulls all its images, with the stack's own credentials.
@@ -16,17 +12,17 @@ const imageOrStage = /^\w[\w./:-]*$/;
 
 /** Returns the build, changed so that it reads no image of another stack. Throws if that cannot be ensured. */
 export async function limitBuild(
-  { stack, key, project }: { stack: string; key: string; project: Project },
+  stack: string,
+  plan: PlannedBuild,
   isLocalBase: (image: string) => Promise<boolean>,
-): Promise<ComposeBuild> {
-  const { cache_from: _, ...build } = project.services.get(key)!.build!;
-  const { context = '.', dockerfile = defaultDockerfile, dockerfile_inline: inline } = build;
+): Promise<PlannedBuild> {
+  const { key, dockerfile: text } = plan;
+  const { cache_from: _, ...build } = plan.build;
   const refuse = (cause: string, remedy: string) =>
     new Error(
       `services.${key}.build: ${cause}, so the build could read the images of other stacks. ${remedy}. Or, only if all who can push may have root access to the nodes: ${redeployCommand(stack, '--git-role admin')}`,
     );
-  if (isRemoteContext(context)) throw refuse('its context is remote', 'Add that repository as a submodule');
-  const text = inline ?? (await readFile(resolve(project.directory, context, dockerfile), 'utf8'));
+  if (text === undefined) throw refuse('its context is remote', 'Add that repository as a submodule');
   const frontends = Array.from(text.matchAll(frontendDirective), ([, name]) => name!.trim());
   if (
     !frontends.every((name) => dockerFrontend.test(name)) ||
@@ -38,8 +34,8 @@ export async function limitBuild(
   const { images, isCertain } = imagesIn(text);
   const local: string[] = [];
   for (const image of images) if (await isLocalBase(image)) local.push(image);
-  if (local.length === 0) return { ...build, pull: true };
-  if (isCertain && local.length === images.size) return build;
+  if (local.length === 0) return { ...plan, build: { ...build, pull: true } };
+  if (isCertain && local.length === images.size) return { ...plan, build };
   throw refuse(
     `it uses the local image ${local[0]} together with other images, variables in image names, or heredocs`,
     'Push that image to a registry',

@@ -1,17 +1,16 @@
-import { resolve } from 'node:path';
 import type { CommandContext } from '../../../cli/base/context.js';
 import { GitFiles } from '../../../cli/base/files/git-files.js';
-import { variableOf } from '../../../compose/interpolate.js';
 import { builtImageName } from '../../../compose/names.js';
 import type { Project } from '../../../compose/project.js';
-import { type ComposeBuild, isRemoteContext } from '../../../compose/schema-build.js';
+import { isRemoteContext } from '../../../compose/schema-build.js';
 import { normaliseImageName } from '../../../model/service/image-name.js';
 import { stackServiceName } from '../../../model/service/stack-service-name.js';
 import { sha256Hex } from '../../../model/sha256.js';
-import type { GitBuild } from '../../../model/types.js';
+import type { GitBuild, GitBuildInit } from '../../../model/types.js';
 import { getStackServices } from '../../stacks/cli/apply/stack-objects.js';
-import { readBuildContext } from '../../stacks/cli/build/build-context.js';
-import { type BuiltImage, buildImages, defaultDockerfile } from '../../stacks/cli/build/build-images.js';
+import { buildImages } from '../../stacks/cli/build/build-images.js';
+import { type BuilderNode, type BuiltImage, builtImageIn } from '../../stacks/cli/build/builders.js';
+import { BuildPlanner, type PlannedBuild } from '../../stacks/cli/build/plan-builds.js';
 import { limitBuild } from './build-limits.js';
 import type { DaemonConnection } from './daemon-connection.js';
 import type { RepositoryFiles } from './repository-files.js';
@@ -21,40 +20,71 @@ export const digestOfValue = (value: unknown): string =>
     JSON.stringify(value, (_, part) => (part instanceof Map ? [...part] : typeof part === 'bigint' ? `${part}` : part)),
   );
 
-/** Gives each build the stack's own name for it, in all services that use it: a token may take no other name, and nothing is pushed. */
+/**
+ * Gives each build the stack's own name for it, in all services and Dockerfiles that use it: a token may take no other name, and nothing is pushed.
+ */
 export function withOwnImageNames(stack: string, project: Project): Project {
-  const names = new Map<string, string>();
+  const builders = new Map<string, string>();
   for (const [key, { image, build }] of project.services)
-    if (build && image) names.set(normaliseImageName(image), builtImageName(stack, key));
+    for (const name of build ? [image ?? [], build.tags ?? []].flat() : []) builders.set(normaliseImageName(name), key);
   const services = new Map(project.services);
   for (const [key, service] of project.services) {
     const { build, image = '' } = service;
-    const name = build ? builtImageName(stack, key) : names.get(normaliseImageName(image));
-    if (name) services.set(key, { ...service, image: name, ...(build && { build: { ...build, tags: [] } }) });
+    const builder = build ? key : builders.get(normaliseImageName(image));
+    if (builder === undefined) continue;
+    const own = [image, ...(build?.tags ?? [])].map(normaliseImageName);
+    const others = [...builders].flatMap(([name, other]) =>
+      own.includes(name) ? [] : [[name, `service:${other}`] as const],
+    );
+    const contexts = isRemoteContext(build?.context ?? '') ? [] : others;
+    const renamed = build && {
+      ...build,
+      tags: [],
+      additional_contexts: new Map([
+        ...(build.additional_contexts ?? []),
+        ...contexts.filter(([name]) => !build.additional_contexts?.has(name)),
+      ]),
+    };
+    services.set(key, { ...service, image: builtImageName(stack, builder), ...(renamed && { build: renamed }) });
   }
   return { ...project, services };
 }
 
+/** `project`: from `withOwnImageNames`, so no image needs the stack's name. */
+const planBuilds = (project: Project, checkPath?: (path: string) => void): PlannedBuild[] =>
+  new BuildPlanner('', project, new GitFiles({}), checkPath).planAll();
+
 /** By service: a digest of all that its build reads. */
 export async function digestsOfBuilds(project: Project, files: RepositoryFiles): Promise<Map<string, string>> {
-  const digests = new Map<string, string>();
-  for (const [key, { build, platform }] of project.services) {
-    if (build === undefined) continue;
-    const args = Array.from(build.args ?? [], ([name]) => variableOf(project.environment, name));
-    digests.set(key, digestOfValue([build, platform, args, await digestOfContext(project, build, files)]));
+  const digests = new Map<PlannedBuild, string>();
+  async function digestOf(plan: PlannedBuild | string): Promise<string> {
+    if (typeof plan === 'string') return plan;
+    if (digests.has(plan)) return digests.get(plan)!;
+    const {
+      key,
+      build: { additional_contexts: _, ...build },
+      args,
+      dockerfile,
+      files: context,
+      inputs,
+    } = plan;
+    const names = (await context?.list())?.map(({ name }) => name.toString());
+    const ofInputs = await Promise.all(Array.from(inputs.values(), digestOf));
+    const { platform, deploy } = project.services.get(key)!;
+    const ofFiles = context && files.digestOf(context.directory, names);
+    const digest = digestOfValue([
+      build,
+      platform,
+      deploy?.placement?.constraints,
+      args,
+      dockerfile,
+      ofFiles,
+      ofInputs,
+    ]);
+    return digests.set(plan, digest).get(plan)!;
   }
-  return digests;
-}
-
-async function digestOfContext({ directory }: Project, build: ComposeBuild, files: RepositoryFiles) {
-  const { context = '.', dockerfile = defaultDockerfile, dockerfile_inline: inline } = build;
-  if (isRemoteContext(context)) return [];
-  const top = resolve(directory, context);
-  const path = resolve(top, dockerfile);
-  for (const one of [top, path, `${path}.dockerignore`, `${top}/.dockerignore`]) files.requireInside(one);
-  // The classic builder reads no file that BuildKit does not.
-  const read = await readBuildContext(top, { dockerfile, inline, builder: 'buildkit' }, new GitFiles({}));
-  return [read.dockerfile.content, files.digestOf(top, read.names)];
+  const plans = planBuilds(project, (path) => files.requireInside(path));
+  return new Map(await Array.fromAsync(plans, async (plan) => [plan.key, await digestOf(plan)] as const));
 }
 
 interface BuildInputs {
@@ -74,27 +104,21 @@ export async function buildChangedImages(context: CommandContext, inputs: BuildI
   const { stack, project, digests, known, daemon } = inputs;
   const deployed = new Map((await getStackServices(context, stack)).map(({ Spec }) => [Spec?.Name, Spec]));
   const built = new Map<string, BuiltImage>();
-  for (const [key, { Digest, Reference, OS, Architecture }] of Object.entries(known)) {
-    const running = deployed.get(stackServiceName(stack, key))?.TaskTemplate?.ContainerSpec?.Image;
-    if (Digest === digests.get(key) && running === Reference)
-      built.set(key, {
-        reference: Reference,
-        platform: OS ? { OS, ...(Architecture && { Architecture }) } : undefined,
-      });
+  for (const [key, digest] of digests) {
+    const running = builtImageIn(deployed.get(stackServiceName(stack, key)));
+    if (running && known[key]?.Digest === digest && known[key].Reference === running.reference) built.set(key, running);
   }
-  const services = new Map([...project.services].filter(([key]) => digests.has(key) && !built.has(key)));
-  if (services.size > 0 && (await daemon.call('requireBuilds')).isLimited)
-    for (const [key, service] of services) {
-      const build = await limitBuild({ stack, key, project }, (image) => daemon.call('isLocalBase', image));
-      services.set(key, { ...service, build });
-    }
-  for (const [key, image] of await buildImages(context, stack, { ...project, services }, false)) built.set(key, image);
+  const changed = planBuilds(project).filter(({ key }) => !built.has(key));
+  const isLimited = changed.length > 0 && (await daemon.call('requireBuilds')).isLimited;
+  const limit = async (plan: PlannedBuild, { NodeID }: BuilderNode) =>
+    isLimited ? limitBuild(stack, plan, (image) => daemon.call('isLocalBase', image, NodeID)) : plan;
+  for (const [key, image] of await buildImages(context, changed, { stack, project, limit })) built.set(key, image);
 
   const images = new Map<string, BuiltImage>();
-  const builds: Record<string, GitBuild> = {};
-  for (const [key, image] of built) {
-    const { OS = '', Architecture = '' } = image.platform ?? {};
-    builds[key] = { Digest: digests.get(key)!, Reference: image.reference, OS, Architecture };
+  const builds: Record<string, GitBuildInit> = {};
+  for (const [key, Digest] of digests) {
+    const image = built.get(key)!;
+    builds[key] = { Digest, Reference: image.reference };
     for (const [other, service] of project.services)
       if (normaliseImageName(service.image ?? '') === normaliseImageName(builtImageName(stack, key)))
         images.set(other, image);

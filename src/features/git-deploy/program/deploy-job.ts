@@ -6,7 +6,7 @@ import { messageOf } from '../../../model/errors.js';
 import { abbreviatedList } from '../../../model/node/node-names.js';
 import { hasReason } from '../../../model/reasons/reasons.js';
 import { isNetworkFailure } from '../../../model/service/registry-failure.js';
-import { BuildFailure } from '../../stacks/cli/build/build-images.js';
+import { BuildFailure } from '../../stacks/cli/build/build-job.js';
 import type { DeployJob, ProgramReport, ProgramResult } from '../protocol.js';
 import { describeCommit, missingRefText, redeployCommand } from '../wording.js';
 import { checkOut, checkoutOf, fetchHead } from './checkout.js';

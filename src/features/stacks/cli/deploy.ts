@@ -4,6 +4,7 @@ import { booleanFlag, type FlagValues } from '../../../cli/base/command-line/fla
 import { repeatFlags } from '../../../cli/base/command-line/repeat-flags.js';
 import type { CommandContext } from '../../../cli/base/context.js';
 import { CliError } from '../../../cli/base/errors.js';
+import { GitFiles } from '../../../cli/base/files/git-files.js';
 import { dryRunFlag } from '../../../cli/base/output/dry-run.js';
 import { withoutBuildSecrets } from '../../../compose/convert/files.js';
 import { planStack, type StackPlan } from '../../../compose/convert/plan.js';
@@ -35,8 +36,10 @@ import {
   takeoverFlag,
   takeoverRequestOf,
 } from './apply/takeover.js';
-import { type BuiltImage, buildImages } from './build/build-images.js';
+import { buildImages } from './build/build-images.js';
+import type { BuiltImage } from './build/builders.js';
 import { type BuildMode, chooseImages } from './build/choose-images.js';
+import { BuildPlanner } from './build/plan-builds.js';
 import { printObjects } from './diff.js';
 import { gitCommitOf, gitRepositoryOf } from './git-commit.js';
 import { asksForPull, imageOptionsOf, resolveImageFlag, stackAuthFlag } from './image-flags.js';
@@ -154,8 +157,9 @@ export async function deployFiles(context: CommandContext, values: FlagValues, t
     return false;
   }
   context.client.claim?.({ Commit: await gitCommitOf(target.files, context.env) });
-  const images = await (target.build?.(project) ??
-    buildImages(context, stack, project, values.get(noProgressFlag) ?? false));
+  const buildOptions = { stack, project, isQuiet: values.get(noProgressFlag), isForced: buildMode === 'always' };
+  const planBuilds = () => new BuildPlanner(stack, project, new GitFiles(process.env)).planAll();
+  const images = await (target.build?.(project) ?? buildImages(context, planBuilds(), buildOptions));
   const built = new Map(present);
   for (const [name, image] of images) built.set(stackServiceName(stack, name), image);
   const request = await completeRequest(context, stack, plan, { ...options, built });

@@ -148,6 +148,16 @@ export const serviceOperations: OperationGroups = {
       body: json(input('RollbackRequest')),
       ...deployment,
     },
+    'GET /shoal/builders': {
+      id: 'listBuilders',
+      summary:
+        "List the nodes that build a service's image, one for each platform. The header Shoal-Builder sends a build to one of them",
+      query: {
+        platforms: text('Only these, separated by commas'),
+        constraints: text('The placement constraints of the service, as a JSON array'),
+      },
+      responses: ok(list(output('Builder'))),
+    },
     'POST /shoal/stacks/{name}/accept': {
       id: 'acceptRelease',
       summary: 'Keep the release of a stack, and end its watch',

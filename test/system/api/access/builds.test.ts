@@ -66,6 +66,12 @@ describe("builds with a stack's access token", () => {
     await expectStatus(403, '/build?t=nginx', { Connection: 'Upgrade', Upgrade: 'tcp' });
   });
 
+  it("get no engine's copy of the files that another stack has sent", async () => {
+    const header = 'x-docker-expose-session-sharedkey';
+    await expectStatus(200, '/session', { [header]: 'guessed' });
+    assert.equal(engine.requests.at(-1)!.headers[header], 'shop guessed');
+  });
+
   it('take no image name that others may use', async () => {
     await create({ Name: 'eu', Stack: 'shop-eu' });
     await api.call(

@@ -80,6 +80,7 @@ export const serviceScenarios: Scenarios = {
     await call('POST /shoal/stacks/shop/rollback', { To: 1 });
     await call('GET /shoal/rollouts?stack=shop&deployment=1');
     await call('POST /shoal/stacks/shop/accept');
+    await call('GET /shoal/builders?platforms=linux/amd64&constraints=[]');
     await call('GET /shoal/stacks/shop/compose');
     await call('GET /shoal/stacks/shop/history');
     await call('GET /shoal/stacks/shop/history/diff?from=1&to=2');

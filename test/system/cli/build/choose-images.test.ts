@@ -37,6 +37,7 @@ describe('the image of a service with `build`', () => {
       'GET /images/app:1/json': new ErrorResponse(404, 'No such image'),
       'GET /distribution/app:1/json': new ErrorResponse(404, 'not in the registry'),
       'GET /_ping': {},
+      'GET /shoal/builders': [{ NodeID: 'a', IsLocal: true, Platform: '' }],
       'POST /build': { aux: { ID: builtID } },
       [`POST /images/${builtID}/tag`]: {},
       [`GET /images/${builtID}/json`]: { Os: 'linux', Architecture: 'arm' },

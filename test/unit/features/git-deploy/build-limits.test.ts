@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict';
-import type { Project } from '../../../../src/compose/project.js';
 import { limitBuild } from '../../../../src/features/git-deploy/program/build-limits.js';
 
 describe('a build from git without the role admin', () => {
-  const limited = (dockerfile_inline: string, more = {}) => {
-    const project = { services: new Map([['web', { build: { dockerfile_inline, ...more } }]]) } as Project;
-    return limitBuild({ stack: 'shop', key: 'web', project }, async (image) => image === 'shop-base');
+  const limited = async (dockerfile: string | undefined, build = {}) => {
+    const plan = { key: 'web', tags: ['shop-web'], build, args: {}, dockerfile, inputs: new Map() };
+    return (await limitBuild('shop', plan, async (image) => image === 'shop-base')).build;
   };
 
   it('pulls its images, so that it gets none of another stack', async () => {
@@ -40,7 +39,7 @@ COPY --from=0 /b /b`;
   });
 
   it('is refused if its Dockerfile is remote, or is read by another frontend', async () => {
-    await assert.rejects(limited('', { context: 'https://example.test/code.git' }), /its context is remote/);
+    await assert.rejects(limited(undefined, { context: 'https://example.test/code.git' }), /its context is remote/);
     await assert.rejects(limited('', { args: new Map([['BUILDKIT_SYNTAX', 'own']]) }), /frontend/);
     for (const text of ['#syntax = team/frontend', '#!/bin/sh\n// syntax=own', '{"syntax": "own"}'])
       await assert.rejects(limited(text), /frontend/, text);

@@ -1,9 +1,9 @@
 import type { CommandContext } from '../../../../cli/base/context.js';
 import type { StackPlan } from '../../../../compose/convert/plan.js';
 import type { DeployResult, Preview } from '../../../../model/api-types.js';
-import { requiredPlatform } from '../../../../model/node/platforms.js';
 import { normaliseImageName } from '../../../../model/service/image-name.js';
 import { imageLabel } from '../../../../model/service/stack-label.js';
+import { builtImageIn } from '../build/builders.js';
 import { completeRequest, type DeployOptions } from './request.js';
 import { tryDeployment } from './send.js';
 import { getStackServices } from './stack-objects.js';
@@ -82,13 +82,7 @@ async function assumedBuilds(
     toBuild.map(([{ Name = '', Labels = {} }]) => {
       const image = Labels[imageLabel] ?? '';
       const before = deployed.find(({ Spec }) => Spec?.Name === Name && Spec.Labels?.[imageLabel] === image);
-      const { ContainerSpec, Placement } = before?.Spec?.TaskTemplate ?? {};
-      const [platform] = Placement?.Platforms ?? [];
-      const reference = ContainerSpec?.Image ?? normaliseImageName(image);
-      return [
-        Name,
-        { reference, platform: platform && requiredPlatform(platform.OS ?? '', platform.Architecture ?? '') },
-      ];
+      return [Name, builtImageIn(before?.Spec) ?? { reference: normaliseImageName(image), platforms: [] }];
     }),
   );
 }

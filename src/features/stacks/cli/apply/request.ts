@@ -4,7 +4,7 @@ import { deployRequestOf, type StackPlan } from '../../../../compose/convert/pla
 import type { DeployRequest, ServiceSpec } from '../../../../model/api-types.js';
 import { normaliseImageName } from '../../../../model/service/image-name.js';
 import { imageLabel } from '../../../../model/service/stack-label.js';
-import type { BuiltImage } from '../build/build-images.js';
+import type { BuiltImage } from '../build/builders.js';
 import { getStackServices } from './stack-objects.js';
 
 export interface ImageOptions {
@@ -70,7 +70,7 @@ export async function completeRequest(
   return request;
 }
 
-function useBuiltImage({ TaskTemplate: template }: ServiceSpec, { reference, platform }: BuiltImage): void {
+function useBuiltImage({ TaskTemplate: template }: ServiceSpec, { reference, platforms }: BuiltImage): void {
   template!.ContainerSpec!.Image = reference;
-  if (platform !== undefined) template!.Placement = { ...template!.Placement, Platforms: [platform] };
+  if (platforms.length > 0) template!.Placement = { ...template!.Placement, Platforms: platforms };
 }

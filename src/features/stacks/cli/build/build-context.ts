@@ -1,161 +1,176 @@
-import { createReadStream, type Dirent } from 'node:fs';
-import { lstat, readdir, readFile } from 'node:fs/promises';
-import { join, relative, resolve, sep } from 'node:path';
-import { Readable } from 'node:stream';
+import { type Dirent, lstatSync, readdirSync, readFileSync, type Stats } from 'node:fs';
+import { join, posix } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import { CliError } from '../../../../cli/base/errors.js';
-import { GitFiles } from '../../../../cli/base/files/git-files.js';
-import { describeAsOnLinux, LinuxView, withLF } from '../../../../cli/base/files/linux-view.js';
-import { tarSize } from '../../../../model/encoding/tar-size.js';
-import type { AddTarEntry } from '../../../../model/encoding/write-tar.js';
+import type { GitFiles } from '../../../../cli/base/files/git-files.js';
+import { LinuxView, withLF } from '../../../../cli/base/files/linux-view.js';
 import { messageOf } from '../../../../model/errors.js';
 import { fileErrorMessage } from '../../../../model/text-files.js';
-import { type Builder, Dockerignore, type IgnoreVerdict } from './dockerignore.js';
+import { Dockerignore, type IgnoreVerdict } from './dockerignore.js';
 
-const ignoreFileName = '.dockerignore';
-/** What an archive has as its Dockerfile, when that is not one of the context's files. */
-const addedDockerfile = '.dockerfile.shoal';
-
-export interface BuildContext {
-  directory: string;
-  /** The paths that .dockerignore leaves in the directory, each after its parent, in the order of their bytes. */
-  names: string[];
-  /** `name`: relative to the directory, if it is a regular file among `names`. */
-  dockerfile: { content: string; name: string | undefined };
-  /** Describes some of `names`. Sockets, pipes and devices are left out. */
-  files(names: readonly string[]): AsyncIterable<ContextFile>;
-}
+/** The file system is read synchronously, which is several times faster. Other builds must get a turn to answer their engines. */
+const entriesPerTurn = 2_000;
+const slash = Buffer.from('/');
 
 export interface ContextFile {
-  name: string;
-  type: 'file' | 'directory' | 'symlink';
+  /** The path below the context, in bytes: it need not be UTF-8. */
+  name: Buffer;
+  type: 'file' | 'directory' | 'symlink' | 'pipe';
   mode: number;
-  mtime_ms: number;
   size: number;
-  linkname?: string;
-  open(): Readable;
+  mtime_ms: number;
+  ctime_ms: number;
+  /** The target of a symbolic link, or an earlier name of a file with hard links. */
+  link?: Buffer;
+  /** Where its content is on the disk, or the content itself. */
+  source: { path: Buffer } | { content: Buffer };
 }
 
-/** `dockerfile` is a path relative to the directory; `inline` is the content of one instead. Throws `CliError` if a file cannot be read. */
-export async function readBuildContext(
-  directory: string,
-  { dockerfile, inline, builder }: { dockerfile: string; inline?: string | undefined; builder: Builder },
-  git = new GitFiles(process.env),
-): Promise<BuildContext> {
-  const path = resolve(directory, dockerfile);
-  const content = inline ?? (await readText(path, git));
-  const ownRules = inline === undefined ? await readRules(`${path}${ignoreFileName}`) : undefined;
-  const rules = ownRules ?? (await readRules(join(directory, ignoreFileName))) ?? new Dockerignore('');
-  const names = await listNames(directory, rules, builder);
-  const name = relative(directory, path).replaceAll(sep, '/');
-  const isListed = inline === undefined && names.includes(name) && (await lstat(path)).isFile();
-  const view = new LinuxView(git, directory);
-  const isWithheld = (one: string) => builder === 'buildkit' && rules.withholds(one);
-  return {
-    directory,
-    names,
-    dockerfile: { content, name: isListed ? name : undefined },
-    files: (wanted) => describeFiles(directory, view, wanted, isWithheld),
-  };
+/** The rest of each path that the build reads, by component. An empty one stands for everything. */
+type WantedPaths = readonly (readonly string[])[];
+
+interface Directory {
+  /** Both are empty, or end with a slash. */
+  prefix: string;
+  rawPrefix: Buffer;
+  wanted: WantedPaths;
+  verdict?: IgnoreVerdict;
 }
 
-const readError = (path: string, cause: unknown) => new CliError(fileErrorMessage(path, cause), { cause });
+export const buildFileError = (path: string, cause: unknown): CliError =>
+  new CliError(fileErrorMessage(path, cause), { cause });
 
-async function readText(path: string, git: GitFiles): Promise<string> {
-  const content = await readFile(path).catch((thrown: unknown) => {
-    throw readError(path, thrown);
-  });
-  return String(describeAsOnLinux(git, path)?.needsLF ? withLF(content) : content);
-}
+/** The files of a directory that a build can read. */
+export class BuildContext {
+  /** By the paths that were asked for. */
+  readonly #lists = new Map<string, Promise<ContextFile[]>>();
+  readonly #rules: Dockerignore;
+  readonly #view: LinuxView;
+  readonly #root: Buffer;
 
-async function readRules(path: string): Promise<Dockerignore | undefined> {
-  const text = await readFile(path, 'utf8').catch((thrown: NodeJS.ErrnoException) => {
-    if (thrown.code !== 'ENOENT') throw readError(path, thrown);
-    return undefined;
-  });
-  try {
-    return text === undefined ? undefined : new Dockerignore(text);
-  } catch (cause) {
-    throw new CliError(`${path}: ${messageOf(cause)}`, { cause });
+  /** `dockerfile`: its path, since it may have rules of its own. Throws `CliError` if the rules cannot be read. */
+  constructor(
+    readonly directory: string,
+    git: GitFiles,
+    dockerfile?: string,
+  ) {
+    const ownRules = dockerfile === undefined ? undefined : readRules(`${dockerfile}.dockerignore`);
+    this.#rules = ownRules ?? readRules(join(directory, '.dockerignore')) ?? new Dockerignore('');
+    this.#view = new LinuxView(git, directory);
+    this.#root = Buffer.from(`${directory}/`);
+  }
+
+  /** What .dockerignore leaves, each after its parent, in the order of their bytes. `paths`: patterns of COPY, of which it has at least the matches. */
+  list(paths: readonly string[] = []): Promise<ContextFile[]> {
+    return this.#lists.getOrInsertComputed(JSON.stringify(paths), async () => {
+      const wanted = paths.length === 0 ? [[]] : paths.map(componentsOf);
+      return (await this.#walk(wanted)) ?? this.list();
+    });
+  }
+
+  /** Undefined if a wanted path passes a symbolic link, which may lead anywhere. */
+  async #walk(wanted: WantedPaths): Promise<ContextFile[] | undefined> {
+    const files: ContextFile[] = [];
+    const firstNames = new Map<string, Buffer>();
+    let [count, passesLink] = [0, false];
+    const visit = async (parent: Directory): Promise<void> => {
+      const isWhole = parent.wanted.some(({ length }) => length === 0);
+      for (const entry of this.#read(parent, isWhole)) {
+        if (++count % entriesPerTurn === 0) await setImmediate();
+        const own = entry.name.toString();
+        const rest = isWhole
+          ? parent.wanted
+          : parent.wanted.flatMap(([first, ...more]) => (mayMatch(first!, own) ? [more] : []));
+        if (rest.length === 0) continue;
+        passesLink ||= !isWhole && entry.isSymbolicLink();
+        const [name, rawName] = [parent.prefix + own, Buffer.concat([parent.rawPrefix, entry.name])];
+        const verdict = this.#rules.judge(name, parent.verdict);
+        const isSearched = entry.isDirectory() && (!verdict.isIgnored || this.#rules.searches(name));
+        const file = verdict.isIgnored && !isSearched ? undefined : this.#describe(name, rawName, firstNames);
+        if (file === undefined) continue;
+        const listed = files.push(file);
+        if (isSearched)
+          await visit({ prefix: `${name}/`, rawPrefix: Buffer.concat([rawName, slash]), wanted: rest, verdict });
+        if (verdict.isIgnored && files.length === listed) files.pop(); // an ignored directory stays for its exceptions
+      }
+    };
+    await visit({ prefix: '', rawPrefix: Buffer.alloc(0), wanted });
+    return passesLink ? undefined : files;
+  }
+
+  /** A directory that is only searched may be unreadable, such as that of a local database. */
+  #read({ prefix, rawPrefix, verdict }: Directory, isWhole: boolean): Dirent<Buffer>[] {
+    try {
+      const entries = readdirSync(Buffer.concat([this.#root, rawPrefix]), { withFileTypes: true, encoding: 'buffer' });
+      return entries.sort((a, b) => Buffer.compare(a.name, b.name));
+    } catch (thrown) {
+      const isOnlySearched = verdict !== undefined && (verdict.isIgnored || !isWhole);
+      if (isOnlySearched && (thrown as NodeJS.ErrnoException).code === 'EACCES') return [];
+      throw buildFileError(join(this.directory, prefix), thrown);
+    }
+  }
+
+  /** Undefined for a device, and for a file that has just been deleted. As for Docker, a socket is an empty file. `firstNames`: by inode. */
+  #describe(name: string, rawName: Buffer, firstNames: Map<string, Buffer>): ContextFile | undefined {
+    const path = Buffer.concat([this.#root, rawName]);
+    const stats = lstatSync(path, { throwIfNoEntry: false });
+    if (stats === undefined || stats.isBlockDevice() || stats.isCharacterDevice()) return undefined;
+    const { mode, link, needsLF } = this.#view.describe(name, stats, path);
+    const file: ContextFile = {
+      name: rawName,
+      type: typeOf(stats),
+      mode,
+      size: 0,
+      mtime_ms: stats.mtimeMs,
+      ctime_ms: stats.ctimeMs,
+      source: noContent,
+    };
+    if (link !== undefined) return { ...file, type: 'symlink', link: Buffer.from(link) };
+    if (!stats.isFile() || this.#rules.withholds(name)) return file;
+    if (needsLF) return { ...file, ...withContent(withLF(readFileSync(path))) };
+    // The inodes of Windows do not fit in a number.
+    const isLinked = stats.nlink > 1 && process.platform !== 'win32';
+    const first = isLinked ? firstNames.getOrInsert(`${stats.dev} ${stats.ino}`, rawName) : rawName;
+    return first === rawName ? Object.assign(file, { size: stats.size, source: { path } }) : { ...file, link: first };
   }
 }
 
-async function listNames(directory: string, rules: Dockerignore, builder: Builder): Promise<string[]> {
-  const names: string[] = [];
-  const visit = async (prefix: string, parent?: IgnoreVerdict): Promise<void> => {
-    const path = resolve(directory, prefix);
-    const entries = await readdir(path, { withFileTypes: true }).catch((thrown: NodeJS.ErrnoException): Dirent[] => {
-      if (parent?.isIgnored && thrown.code === 'EACCES') return [];
-      throw readError(path, thrown);
-    });
-    for (const entry of entries.sort((a, b) => Buffer.compare(Buffer.from(a.name), Buffer.from(b.name)))) {
-      const name = prefix + entry.name;
-      const verdict = rules.judge(name, parent);
-      const count = names.push(name);
-      if (entry.isDirectory() && (!verdict.isIgnored || rules.searches(name, builder)))
-        await visit(`${name}/`, verdict);
-      if (verdict.isIgnored && names.length === count) names.pop(); // an ignored directory stays for its exceptions
-    }
-  };
-  await visit('');
-  return names;
+const noContent = { content: Buffer.alloc(0) };
+const withContent = (content: Buffer) => ({ size: content.length, source: { content } });
+const typeOf = (stats: Stats) => (stats.isDirectory() ? 'directory' : stats.isFIFO() ? 'pipe' : 'file');
+
+/** Up to a `**`, below which anything may match. */
+function componentsOf(path: string): string[] {
+  const components = posix.resolve('/', path).split('/').filter(Boolean);
+  const deep = components.findIndex((one) => one.includes('**'));
+  return deep < 0 ? components : components.slice(0, deep);
 }
 
-async function* describeFiles(
-  directory: string,
-  view: LinuxView,
-  names: readonly string[],
-  isWithheld: (name: string) => boolean,
-) {
-  for (const name of names) {
-    const path = join(directory, name);
-    const stats = await lstat(path);
-    const { mode, link, needsLF } = view.describe(name, stats);
-    const empty: ContextFile = { ...fileWith(name, ''), mode, mtime_ms: stats.mtimeMs };
-    const end = stats.size - 1; // a log that grows meanwhile
-    if (stats.isDirectory()) yield { ...empty, type: 'directory' as const };
-    else if (link !== undefined) yield { ...empty, type: 'symlink' as const, linkname: link };
-    else if (stats.isFile() && (stats.size === 0 || isWithheld(name))) yield empty;
-    else if (needsLF) yield { ...fileWith(name, withLF(await readFile(path))), mode, mtime_ms: stats.mtimeMs };
-    else if (stats.isFile()) yield { ...empty, size: stats.size, open: () => createReadStream(path, { end }) };
+/** By the text around the wildcards. The builder applies the exact pattern. */
+function mayMatch(pattern: string, name: string): boolean {
+  const texts = pattern.split(/[*?[\]\\]/);
+  return texts.length === 1 ? name === pattern : name.startsWith(texts[0]!) && name.endsWith(texts.at(-1)!);
+}
+
+function readRules(path: string): Dockerignore | undefined {
+  try {
+    return new Dockerignore(readFileSync(path, 'utf8'));
+  } catch (cause) {
+    const { code } = cause as NodeJS.ErrnoException;
+    if (code === 'ENOENT') return undefined;
+    throw code ? buildFileError(path, cause) : new CliError(`${path}: ${messageOf(cause)}`, { cause });
   }
 }
 
 /** A file that is not on the disk in this form. */
-export function fileWith(name: string, content: string | Buffer): ContextFile {
-  const bytes = Buffer.from(content);
+export function fileWith(name: string, content: string): ContextFile {
+  const now_ms = Date.now();
   return {
-    name,
+    name: Buffer.from(name),
     type: 'file',
     mode: 0o644,
-    mtime_ms: Date.now(),
-    size: bytes.length,
-    open: () => Readable.from(bytes),
+    mtime_ms: now_ms,
+    ctime_ms: now_ms,
+    ...withContent(Buffer.from(content)),
   };
-}
-
-/** For the classic builder. `dockerfile`: its name in the archive. A file that cannot be read ends the archive with a `CliError`. */
-export async function packBuildContext(context: BuildContext): Promise<{ archive: Readable; dockerfile: string }> {
-  const { writeTar } = await import('../../../../model/encoding/write-tar.js');
-  const added = await filesToAdd(context);
-  const names = context.names.filter((name) => !added.some((file) => file.name === name));
-  const addFiles = async (add: AddTarEntry) => {
-    for (const files of [added, context.files(names)])
-      for await (const { mtime_ms, size, open, ...rest } of files) {
-        const header = { ...rest, mtime: new Date(mtime_ms) };
-        await (size === 0 ? add(header) : add({ ...header, ...tarSize(size) }, open()));
-      }
-  };
-  const archive = writeTar((add) =>
-    addFiles(add).catch((error: Error) => {
-      throw new CliError(`build context: ${error.message}`, { cause: error });
-    }),
-  );
-  return { archive, dockerfile: context.dockerfile.name ?? addedDockerfile };
-}
-
-/** The engine needs the Dockerfile in the archive. Having read it, it deletes the Dockerfile and .dockerignore if the latter lists them. */
-async function filesToAdd({ directory, names, dockerfile }: BuildContext): Promise<ContextFile[]> {
-  if (dockerfile.name !== undefined) return [];
-  const rules = names.includes(ignoreFileName) ? await readFile(join(directory, ignoreFileName)) : ignoreFileName;
-  return [fileWith(addedDockerfile, dockerfile.content), fileWith(ignoreFileName, `${rules}\n${addedDockerfile}\n`)];
 }

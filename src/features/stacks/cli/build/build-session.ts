@@ -1,103 +1,85 @@
-import { Duplex } from 'node:stream';
-import type { ServerDuplexStream, UntypedServiceImplementation } from '@grpc/grpc-js';
+import { randomUUID } from 'node:crypto';
+import type { Duplex } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
 import type { Client } from '../../../../cli/base/client/client.js';
-import { decode, encode, type MessageName } from '../../../../model/encoding/codec.js';
-import type { BuildSecretRequest, RegistryLoginRequest } from '../../../../model/types.js';
-import { type BuildContext, fileWith } from './build-context.js';
-import { type ContextFiles, sendFiles } from './send-files.js';
+import type { BuildBytes } from '../../../../model/types.js';
+import { type ContextFile, fileWith } from './build-context.js';
+import { grpcMethod, serveGrpc, unaryMethod } from './grpc-server.js';
+import { defaultDockerfile } from './plan-builds.js';
+import { sendFiles } from './send-files.js';
 
 export interface BuildSessionOptions {
-  /** The login of a registry, by its host. */
-  login: (host: string) => Promise<{ username: string; password: string } | undefined>;
-  /** The content of a secret, by its ID in the Dockerfile. */
-  secret: (id: string) => Promise<Uint8Array | undefined>;
-  /** Absent if the engine fetches it. */
-  context: BuildContext | undefined;
-  /** Builds with the same key share the engine's copy of the context, so only changed files are sent. */
+  /** The credentials for a registry, by its host. */
+  login(host: string): Promise<{ username: string; password: string } | undefined>;
+  /** The content of a secret, by its ID in the Dockerfile. Throws if there is none. */
+  secret(id: string): Promise<Uint8Array>;
+  /** A connection to an SSH agent, by its ID in the Dockerfile. Throws if there is none. */
+  agent(id: string): Promise<Duplex>;
+  /** The files that the build reads at these paths; without any, all. */
+  files(paths: readonly string[]): Promise<readonly ContextFile[]>;
+  dockerfile: string;
   contextKey: string;
 }
 
-/** The name under which a session offers the Dockerfile. */
-export const sessionDockerfile = 'Dockerfile';
-
-/** Methods that BuildKit calls, with the types of their messages here. */
-const methods = {
-  login: ['/moby.filesync.v1.Auth/Credentials', 'RegistryLoginRequest', 'RegistryLogin'],
-  secret: ['/moby.buildkit.secrets.v1.Secrets/GetSecret', 'BuildSecretRequest', 'BuildSecret'],
-  files: ['/moby.filesync.v1.FileSync/DiffCopy', 'BuildFilePacket', 'BuildFilePacket'],
-  health: ['/grpc.health.v1.Health/Check', 'HealthRequest', 'HealthStatus'],
-} as const satisfies Record<string, readonly [path: string, request: MessageName, response: MessageName]>;
-
 const serving = 1;
 
-/**
- * Opens the connection over which BuildKit asks its client for files, logins and secrets. Without one it pulls no image, not even a public one. Returns the ID
- * to name in the build.
- */
-export async function openBuildSession(
-  client: Client,
-  { login, secret, context, contextKey }: BuildSessionOptions,
-): Promise<{ id: string; close(): void }> {
-  const [{ default: grpc }, { randomUUID }] = await Promise.all([import('@grpc/grpc-js'), import('node:crypto')]);
-  const id = randomUUID();
-  const socket = await client.upgrade('/session', 'h2c', {
-    'X-Docker-Expose-Session-Uuid': id,
-    'X-Docker-Expose-Session-Name': 'shoal',
-    'X-Docker-Expose-Session-Sharedkey': contextKey,
-    'X-Docker-Expose-Session-Grpc-Method': Object.values(methods).map(([path]) => path),
-  });
-  const definition = Object.fromEntries(
-    Object.entries(methods).map(([name, [path, request, response]]) => [
-      name,
-      {
-        path,
-        requestStream: name === 'files',
-        responseStream: name === 'files',
-        requestSerialize: (value: object) => Buffer.from(encode(request, value)),
-        requestDeserialize: (bytes: Buffer) => decode(request, bytes),
-        responseSerialize: (value: object) => Buffer.from(encode(response, value)),
-        responseDeserialize: (bytes: Buffer) => decode(response, bytes),
-      },
-    ]),
-  );
-  const answer =
-    <Request>(handle: (request: Request) => Promise<object>) =>
-    (call: { request: Request }, respond: (error: object | null, response?: object) => void) => {
-      handle(call.request).then(
-        (response) => respond(null, response),
-        (error: Error) => respond({ code: grpc.status.NOT_FOUND, details: error.message }),
-      );
-    };
-  const handlers: UntypedServiceImplementation = {
-    files: (call: ServerDuplexStream<object, object>) =>
-      sendFiles(call, context ? filesOf(context, (key) => call.metadata.get(key).join()) : []),
-    health: answer(async () => ({ Status: serving })),
-    login: answer(async ({ Host }: RegistryLoginRequest) => {
-      const found = await login(Host);
-      return found === undefined ? {} : { Username: found.username, Secret: found.password };
-    }),
-    secret: answer(async ({ ID }: BuildSecretRequest) => {
-      const Data = await secret(ID);
-      if (Data === undefined) throw new Error(`secret ${ID} is not among build.secrets`);
-      return { Data };
-    }),
-  };
-  const server = new grpc.Server();
-  server.addService(definition, handlers);
-  // Node.js refuses HTTP/2 on a TLS socket that has not negotiated it, so the server gets only the socket's bytes.
-  const bytes = Duplex.from({ readable: socket, writable: socket } as never); // its types lack this form
-  server.createConnectionInjector(grpc.ServerCredentials.createInsecure()).injectConnection(bytes);
+/** The connection over which BuildKit asks its client for files, credentials and secrets. Without one it pulls no image, not even a public one. */
+export class BuildSession {
+  /** A build may name it before it is open. */
+  readonly id = randomUUID();
+  #close: (() => void) | undefined;
+
+  constructor(private readonly options: BuildSessionOptions) {}
+
+  async open(client: Client): Promise<void> {
+    const methods = methodsOf(this.options);
+    const socket = await client.upgrade('/session', 'h2c', {
+      'X-Docker-Expose-Session-Uuid': this.id,
+      'X-Docker-Expose-Session-Name': 'shoal',
+      'X-Docker-Expose-Session-Sharedkey': this.options.contextKey,
+      'X-Docker-Expose-Session-Grpc-Method': Object.keys(methods),
+    });
+    this.#close = serveGrpc(socket, methods);
+  }
+
+  close(): void {
+    this.#close?.();
+  }
+}
+
+function methodsOf({ login, secret, agent, files, dockerfile }: BuildSessionOptions) {
   return {
-    id,
-    close() {
-      server.forceShutdown();
-      socket.destroy();
-    },
+    '/grpc.health.v1.Health/Check': unaryMethod('HealthRequest', 'HealthStatus', async () => ({ Status: serving })),
+    '/moby.filesync.v1.FileSync/DiffCopy': grpcMethod('BuildFilePacket', 'BuildFilePacket', (requests, header) => {
+      const isDockerfile = header('dir-name').includes('dockerfile');
+      const list = async () => (isDockerfile ? [fileWith(defaultDockerfile, dockerfile)] : files(pathsIn(header)));
+      return sendFiles(list, requests);
+    }),
+    '/moby.filesync.v1.Auth/Credentials': unaryMethod('RegistryLoginRequest', 'RegistryLogin', async ({ Host }) => {
+      const found = await login(Host);
+      return { Username: found?.username, Secret: found?.password };
+    }),
+    '/moby.buildkit.secrets.v1.Secrets/GetSecret': unaryMethod('BuildSecretRequest', 'BuildBytes', async ({ ID }) => ({
+      Data: await secret(ID),
+    })),
+    '/moby.sshforward.v1.SSH/CheckAgent': unaryMethod('BuildSecretRequest', 'BuildBytes', async ({ ID }) => {
+      (await agent(ID || 'default')).destroy();
+      return {};
+    }),
+    '/moby.sshforward.v1.SSH/ForwardAgent': grpcMethod('BuildBytes', 'BuildBytes', async function* (requests, header) {
+      const socket = await agent(header('buildkit.ssh.id')[0] || 'default');
+      pipeline(bytesOf(requests), socket).catch(() => {});
+      for await (const Data of socket) yield [{ Data }];
+    }),
   };
 }
 
-/** BuildKit asks three times: for the Dockerfile, for .dockerignore, and for the context. */
-function filesOf({ dockerfile, names, files }: BuildContext, header: (name: string) => string): ContextFiles {
-  if (header('dir-name') === 'dockerfile') return [fileWith(sessionDockerfile, dockerfile.content)];
-  return files(header('followpaths') === '.dockerignore' ? names.filter((name) => name === '.dockerignore') : names);
+async function* bytesOf(batches: AsyncIterable<BuildBytes[]>): AsyncIterable<Uint8Array> {
+  for await (const batch of batches) yield* batch.map(({ Data }) => Data);
+}
+
+/** Versions of BuildKit differ in how they write what is not ASCII, so a build with such a path gets all files. */
+function pathsIn(header: (name: string) => string[]): string[] {
+  const paths = header('followpaths');
+  return header('followpaths-encoded').length > 0 || paths.some((path) => /[^ -~]/.test(path)) ? [] : paths;
 }

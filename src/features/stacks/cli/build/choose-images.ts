@@ -2,7 +2,14 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { encodeFilters } from '../../../../cli/base/client/filter.js';
 import type { CommandContext } from '../../../../cli/base/context.js';
-import { findInRegistry, findOnEngine, isImageName, type RegistryImage } from '../../../../cli/service/find-image.js';
+import { DaemonError } from '../../../../cli/base/errors.js';
+import {
+  type EngineImage,
+  findInRegistry,
+  findOnEngine,
+  isImageName,
+  type RegistryImage,
+} from '../../../../cli/service/find-image.js';
 import { registryAuthFor } from '../../../../cli/service/pin-image.js';
 import { builtImageName, stackFilter } from '../../../../compose/names.js';
 import type { Project } from '../../../../compose/project.js';
@@ -13,18 +20,19 @@ import { isPlatform } from '../../../../model/node/platforms.js';
 import { normaliseImageName } from '../../../../model/service/image-name.js';
 import { isUsualForLocalImage } from '../../../../model/service/registry-failure.js';
 import { stackServiceName } from '../../../../model/service/stack-service-name.js';
-import { type BuiltImage, defaultDockerfile } from './build-images.js';
+import { type BuiltImage, builtImageOf, findBuilders } from './builders.js';
+import { defaultDockerfile } from './plan-builds.js';
 
 /**
  * Which services with `build` are built: all, none, or those whose image is not to be had otherwise. `sources`: also those whose
- * sources are here, unless they ask for a pull; the engine's cache gives an unchanged build its former image.
+ * sources are here, unless they ask for a pull; an unchanged build keeps its image.
  */
 export type BuildMode = 'always' | 'never' | 'missing' | 'sources';
 
 export interface ImageChoice {
   /** Without `build` where an existing image is used. */
   project: Project;
-  /** Builds that the engine of the daemon's node has already, by the name of their service in the cluster. */
+  /** Builds that exist already, by the name of their service in the cluster. */
   present: Map<string, BuiltImage>;
 }
 
@@ -54,7 +62,7 @@ export async function chooseImages(
   return { project: { ...project, services }, present };
 }
 
-/** Where a service's image can be had: a build on the engine of the daemon's node, or elsewhere. */
+/** Where a service's image can be had: a build on its builders, or elsewhere. */
 async function findImage(
   context: CommandContext,
   stack: string,
@@ -66,15 +74,30 @@ async function findImage(
   const lookUp = () => findAvailability(context, image, service);
   const first = policy === 'always' ? await lookUp() : undefined;
   if (first === 'available') return 'elsewhere';
-  const { id, origin, isStackBuild, platform: built } = (await findOnEngine(context, image)) ?? {};
-  if (id && (origin === 'built' || (origin === 'unknown' && isStackBuild))) {
-    const reference = image.includes('@') ? image : `${image}@${id}`;
-    // A registry that fails must not take the service from its image to an old build.
-    const keepsImage = first === 'unknown' && (await runsInStack(context, stack, image, reference));
-    return keepsImage ? 'elsewhere' : { reference, platform: built };
-  }
-  if (id || (await runsInStack(context, stack, image))) return 'elsewhere';
+  const { built, isPresent } = await findOnBuilders(context, image, service);
+  // A registry that fails must not take the service from its image to an old build.
+  if (built)
+    return first === 'unknown' && (await runsInStack(context, stack, image, built.reference)) ? 'elsewhere' : built;
+  if (isPresent || (await runsInStack(context, stack, image))) return 'elsewhere';
   return !['always', 'never'].includes(policy ?? '') && (await lookUp()) === 'available' ? 'elsewhere' : undefined;
+}
+
+/** `built`: if the image is a build that all of them have. `isPresent`: one has it from elsewhere. A builder that is down has nothing. */
+async function findOnBuilders(context: CommandContext, image: string, service: ComposeService) {
+  const builders = await findBuilders(context, service).catch((thrown) => {
+    if (thrown instanceof DaemonError && thrown.status === 503) return [];
+    throw thrown;
+  });
+  const found = (await Promise.all(builders.map((one) => findOnEngine(one.context, image)))).filter(
+    (one) => one?.id,
+  ) as EngineImage[];
+  const isPresent = found.some(
+    ({ origin, isStackBuild }) => origin !== 'built' && !(origin === 'unknown' && isStackBuild),
+  );
+  if (isPresent || found.length === 0 || found.length < builders.length) return { isPresent };
+  const built = builtImageOf(image, found);
+  if (found.length === 1) return { built: image.includes('@') ? { ...built, reference: image } : built };
+  return (await findOnEngine(builders[0]!.context, built.reference)) ? { built } : { isPresent: true };
 }
 
 /** Whether the registry has the image for the service. Warns if it does not say. */

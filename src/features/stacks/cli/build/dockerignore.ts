@@ -2,8 +2,6 @@ import { posix, sep } from 'node:path';
 
 // The rules of .dockerignore as Docker applies them, quirks included. No library has them: the one on npm follows Docker 19.03.
 
-export type Builder = 'buildkit' | 'classic';
-
 interface Rule {
   pattern: string;
   /** Whether its line begins with `!`. */
@@ -42,15 +40,16 @@ export class Dockerignore {
 
   /** Before it sends a file, BuildKit tries all rules on the file and its parents. If that verdict is another, the file arrives empty. */
   withholds(path: string): boolean {
+    if (!this.#rules.some(({ isException }) => isException)) return false;
     const paths = path.split('/').map((_, index, parts) => parts.slice(0, index + 1).join('/'));
     return this.#rules.findLast(({ matches }) => paths.some(matches))?.isException === false;
   }
 
-  /** Whether an ignored directory is searched for exceptions. The classic builder searches only those that an exception spells out. */
-  searches(directory: string, builder: Builder): boolean {
+  /** Whether an ignored directory is searched for exceptions. */
+  searches(directory: string): boolean {
     return this.#rules.some(({ isException, pattern }) => {
       const start = pattern.replace(/\/\*\*$/, '').replace(/\/\*$/, '');
-      const mayLeadAnywhere = builder === 'buildkit' && /[*?[\]\\^]/.test(start);
+      const mayLeadAnywhere = /[*?[\]\\^]/.test(start);
       return isException && (mayLeadAnywhere || `${pattern}/`.startsWith(`${directory}/`));
     });
   }

@@ -1,0 +1,56 @@
+// The images that a Dockerfile names. The engine's build endpoint has no named contexts, so Shoal writes other names in their place.
+
+const continuedLines = String.raw`(?:.*\\[ \t]*\r?\n(?:[ \t]*(?:#.*)?\r?\n)*)*`;
+const heredoc = String.raw`.*<<-?["']?(?<end>\w+)[^]*?^\t*\k<end>\r?$`;
+const instruction = new RegExp(
+  String.raw`^(?<start>\uFEFF?[ \t]*(?<keyword>[a-z]+)[ \t])(?<rest>${continuedLines}(?:${heredoc}|.*))`,
+  'gim',
+);
+const gap = String.raw`(?:\s|\\\s|#.*\n)*`;
+const leadingFlags = new RegExp(String.raw`^(?:${gap}--\S+)*${gap}`);
+const source = /(?<=--from=|--mount=(?:\S*,)?from=)[^\s,]+/gi;
+
+/**
+ * The Dockerfile with what `replace` gives for each name after FROM and `from=`; undefined keeps the name. Lines keep their numbers.
+ * `isStage`: an earlier stage has that name. `args`: the build's arguments.
+ */
+export function replaceImages(
+  dockerfile: string,
+  args: Readonly<Record<string, string>>,
+  replace: (name: string, isStage: boolean) => string | undefined,
+): string {
+  const [variables, stages] = [new Map<string, string>(), new Set<string>()];
+  let hasStage = false;
+  const substitute = (word: string) => {
+    const name = expand(word, variables);
+    return replace(name, stages.has(name.toLowerCase())) ?? word;
+  };
+  return dockerfile.replace(instruction, (whole: string, ...parts: unknown[]) => {
+    const { start, keyword, rest } = parts.at(-1) as Record<'start' | 'keyword' | 'rest', string>;
+    const [flags] = leadingFlags.exec(rest)!;
+    const operands = rest.slice(flags.length);
+    switch (keyword.toUpperCase()) {
+      case 'ARG':
+        for (const [, name, value = ''] of hasStage ? [] : operands.matchAll(/(\w+)(?:=(\S*))?/g))
+          variables.set(name!, args[name!] ?? expand(value, variables));
+        return whole;
+      case 'FROM': {
+        const replaced = start + flags + operands.replace(/^[^\s\\]+/, substitute);
+        hasStage = true;
+        stages.add(/\sAS[\s\\]+(\S+)/i.exec(operands)?.[1]?.toLowerCase() ?? '');
+        return replaced;
+      }
+      default:
+        return start + flags.replace(source, substitute) + operands;
+    }
+  });
+}
+
+function expand(word: string, variables: ReadonlyMap<string, string>): string {
+  return word
+    .replace(/["']/g, '')
+    .replace(
+      /\$(?:(\w+)|\{(\w+)(?::?-([^}]*))?\})/g,
+      (_, plain, braced, fallback = '') => variables.get(plain ?? braced) || fallback,
+    );
+}
