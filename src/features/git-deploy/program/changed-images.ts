@@ -9,8 +9,8 @@ import { sha256Hex } from '../../../model/sha256.js';
 import type { GitBuild, GitBuildInit } from '../../../model/types.js';
 import { getStackServices } from '../../stacks/cli/apply/stack-objects.js';
 import { buildImages } from '../../stacks/cli/build/build-images.js';
-import { type BuilderNode, type BuiltImage, builtImageIn } from '../../stacks/cli/build/builders.js';
-import { BuildPlanner, type PlannedBuild } from '../../stacks/cli/build/plan-builds.js';
+import { type BuilderNode, type BuiltImage, builtImageIn, findBuilders } from '../../stacks/cli/build/builders.js';
+import { BuildPlanner, type PlannedBuild, renamedImage } from '../../stacks/cli/build/plan-builds.js';
 import { limitBuild } from './build-limits.js';
 import type { DaemonConnection } from './daemon-connection.js';
 import type { RepositoryFiles } from './repository-files.js';
@@ -34,7 +34,7 @@ export function withOwnImageNames(stack: string, project: Project): Project {
     if (builder === undefined) continue;
     const own = [image, ...(build?.tags ?? [])].map(normaliseImageName);
     const others = [...builders].flatMap(([name, other]) =>
-      own.includes(name) ? [] : [[name, `service:${other}`] as const],
+      own.includes(name) ? [] : [[name, renamedImage + other] as const],
     );
     const contexts = isRemoteContext(build?.context ?? '') ? [] : others;
     const renamed = build && {
@@ -106,7 +106,10 @@ export async function buildChangedImages(context: CommandContext, inputs: BuildI
   const built = new Map<string, BuiltImage>();
   for (const [key, digest] of digests) {
     const running = builtImageIn(deployed.get(stackServiceName(stack, key)));
-    if (running && known[key]?.Digest === digest && known[key].Reference === running.reference) built.set(key, running);
+    if (!running || known[key]?.Digest !== digest || known[key].Reference !== running.reference) continue;
+    // An architecture may have joined, or have been down at the last build. Without builders, the image is as good as it gets.
+    const builders = await findBuilders(context, project.services.get(key)!).catch(() => []);
+    if (builders.length <= Math.max(1, running.platforms.length)) built.set(key, running);
   }
   const changed = planBuilds(project).filter(({ key }) => !built.has(key));
   const isLimited = changed.length > 0 && (await daemon.call('requireBuilds')).isLimited;

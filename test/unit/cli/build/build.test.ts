@@ -104,7 +104,7 @@ COPY --chmod=1 \\
   --from=${name} base base
 `;
     const seen: string[] = [];
-    const replaced = replaceImages(dockerfile('base', '$BASE'), { NAME: 'given' }, (name, isStage) => {
+    const replaced = replaceImages(dockerfile('base', '$BASE'), { args: { NAME: 'given' } }, (name, isStage) => {
       seen.push(isStage ? `stage ${name}` : name);
       return isStage ? undefined : `new-${name}`;
     });

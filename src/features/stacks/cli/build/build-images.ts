@@ -15,7 +15,7 @@ import {
   keepImage,
 } from './builders.js';
 import { replaceImages } from './dockerfile-images.js';
-import type { PlannedBuild } from './plan-builds.js';
+import { inputKey, type PlannedBuild } from './plan-builds.js';
 import { UnchangedBuilds } from './unchanged-builds.js';
 
 export interface BuildOptions {
@@ -93,7 +93,10 @@ class BuildRun {
     // No registry has those builds.
     const needsBuilds = plan.inputs.values().some((input) => typeof input !== 'string');
     const build = needsBuilds ? { ...plan.build, pull: false } : plan.build;
-    return { ...plan, build, dockerfile: replaceImages(plan.dockerfile!, plan.args, (used) => names.get(used)) };
+    const dockerfile = replaceImages(plan.dockerfile!, { args: plan.args, target: build.target }, (used, isStage) =>
+      names.get(inputKey(used, isStage)),
+    );
+    return { ...plan, build, dockerfile };
   }
 
   #jobOf(builder: BuilderNode, plan: PlannedBuild): BuildJob {

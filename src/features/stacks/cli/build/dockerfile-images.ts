@@ -12,15 +12,15 @@ const source = /(?<=--from=|--mount=(?:\S*,)?from=)[^\s,]+/gi;
 
 /**
  * The Dockerfile with what `replace` gives for each name after FROM and `from=`; undefined keeps the name. Lines keep their numbers.
- * `isStage`: an earlier stage has that name. `args`: the build's arguments.
+ * `isStage`: an earlier stage has that name. `args`: the build's arguments. Stages after `target` are not built, and stay as they are.
  */
 export function replaceImages(
   dockerfile: string,
-  args: Readonly<Record<string, string>>,
+  { args, target }: { args: Readonly<Record<string, string>>; target?: string | undefined },
   replace: (name: string, isStage: boolean) => string | undefined,
 ): string {
   const [variables, stages] = [new Map<string, string>(), new Set<string>()];
-  let hasStage = false;
+  let [hasStage, isPastTarget] = [false, false];
   const substitute = (word: string) => {
     const name = expand(word, variables);
     return replace(name, stages.has(name.toLowerCase())) ?? word;
@@ -29,6 +29,8 @@ export function replaceImages(
     const { start, keyword, rest } = parts.at(-1) as Record<'start' | 'keyword' | 'rest', string>;
     const [flags] = leadingFlags.exec(rest)!;
     const operands = rest.slice(flags.length);
+    if (target && keyword.toUpperCase() === 'FROM') isPastTarget = stages.has(target.toLowerCase());
+    if (isPastTarget) return whole;
     switch (keyword.toUpperCase()) {
       case 'ARG':
         for (const [, name, value = ''] of hasStage ? [] : operands.matchAll(/(\w+)(?:=(\S*))?/g))

@@ -33,9 +33,15 @@ export interface PlannedBuild {
   /** Both are absent if the engine fetches them. */
   dockerfile?: string | undefined;
   files?: BuildContext;
-  /** By names in the Dockerfile: the builds and images that stand for them. */
+  /** By `inputKey` of names in the Dockerfile: the builds and images that stand for them. */
   inputs: Map<string, PlannedBuild | string>;
 }
+
+/** After `FROM base AS base`, that name means the stage. */
+export const inputKey = (name: string, isStage: boolean): string => (isStage ? `stage ${name}` : name);
+
+/** As an additional context, stands for a service's build under a former name of its image. Unlike `service:`, it replaces no stage. */
+export const renamedImage = 'renamed://';
 
 /** Reads the Dockerfiles of a project, and finds out which builds need which. */
 export class BuildPlanner {
@@ -92,9 +98,9 @@ export class BuildPlanner {
       this.checkPath(one);
     plan.dockerfile = inline ?? readDockerfile(path!, git);
     plan.files = new BuildContext(context, git, path);
-    replaceImages(plan.dockerfile, plan.args, (used, isStage) => {
-      const input = plan.inputs.get(used) ?? this.#inputOf(plan, used, isStage);
-      if (input !== undefined) plan.inputs.set(used, input);
+    replaceImages(plan.dockerfile, { args: plan.args, target: build.target }, (used, isStage) => {
+      const input = plan.inputs.get(inputKey(used, isStage)) ?? this.#inputOf(plan, used, isStage);
+      if (input !== undefined) plan.inputs.set(inputKey(used, isStage), input);
       return undefined;
     });
     return plan;
@@ -110,6 +116,7 @@ export class BuildPlanner {
     const name = normaliseImageName(used);
     const [, given] =
       [...(plan.build.additional_contexts ?? [])].find(([one]) => normaliseImageName(one) === name) ?? [];
+    if (given?.startsWith(renamedImage)) return isStage ? undefined : this.#planOf(given.slice(renamedImage.length));
     if (given !== undefined) return this.#contextOf(plan, used, given);
     if (isStage || plan.tags.includes(name)) return undefined;
     const [other] =
