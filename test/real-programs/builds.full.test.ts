@@ -89,19 +89,22 @@ describe('builds on real engines', function () {
       'assets/logo': 'logo',
       'assets/draft': 'draft',
       'assets/.dockerignore': 'draft',
+      'shared/lib/a': 'a',
+      'shared/.env': 'private',
       token: 'sesame',
       'web/Dockerfile': `FROM nginx:1
 ARG ROUND
 COPY --from=assets . /assets
+COPY --from=shared lib /shared
 RUN --mount=type=secret,id=token --mount=type=cache,target=/cache ls /assets >/result && cat /run/secrets/token >>/result && echo $ROUND >>/cache/rounds && cp /cache/rounds /`,
     });
-    const additional_contexts = ['assets=./assets', 'nginx:1=docker-image://shoal/web:1'];
+    const additional_contexts = ['assets=./assets', 'shared=./shared', 'nginx:1=docker-image://shoal/web:1'];
     for (const ROUND of ['a', 'b'])
       await deploy(
         { web: { build: { context: 'web', args: { ROUND }, additional_contexts, secrets: ['token'] } } },
         { more: { secrets: { token: { file: 'token' } } } },
       );
-    assert.equal(await read('/result /rounds'), 'logo\nsesamea\nb\n');
+    assert.equal(await read('/result /rounds /shared/a'), 'logo\nsesamea\nb\na');
   });
 
   it('lets a build use an SSH key through an agent', async () => {

@@ -47,6 +47,7 @@ export class BuildContext {
   readonly #rules: Dockerignore;
   readonly #view: LinuxView;
   readonly #root: Buffer;
+  readonly #only: string[] = [];
 
   /** `dockerfile`: its path, since it may have rules of its own. Throws `CliError` if the rules cannot be read. */
   constructor(
@@ -60,11 +61,17 @@ export class BuildContext {
     this.#root = Buffer.from(`${directory}/`);
   }
 
+  /** From the first call on, the context has only the matches of all patterns that it was given. */
+  limitTo(paths: readonly string[]): void {
+    this.#only.push(...paths);
+  }
+
   /** What .dockerignore leaves, each after its parent, in the order of their bytes. `paths`: patterns of COPY, of which it has at least the matches. */
   list(paths: readonly string[] = []): Promise<ContextFile[]> {
     return this.#lists.getOrInsertComputed(JSON.stringify(paths), async () => {
-      const wanted = paths.length === 0 ? [[]] : paths.map(componentsOf);
-      return (await this.#walk(wanted)) ?? this.list();
+      const wanted = (this.#only.length > 0 ? this.#only : paths).map(componentsOf);
+      const some = wanted.length > 0 ? await this.#walk(wanted) : undefined;
+      return some ?? (await this.#walk([[]]))!;
     });
   }
 

@@ -9,21 +9,23 @@ const instruction = new RegExp(
 const gap = String.raw`(?:\s|\\\s|#.*\n)*`;
 const leadingFlags = new RegExp(String.raw`^(?:${gap}--\S+)*${gap}`);
 const source = /(?<=--from=|--mount=(?:\S*,)?from=)[^\s,]+/gi;
+const everything = ['/'];
 
 /**
  * The Dockerfile with what `replace` gives for each name after FROM and `from=`; undefined keeps the name. Lines keep their numbers.
- * `isStage`: an earlier stage has that name. `args`: the build's arguments. Stages after `target` are not built, and stay as they are.
+ * `isStage`: an earlier stage has that name. `paths`: patterns that cover what the instruction reads there.
+ * `args`: the build's arguments. Stages after `target` are not built, and stay as they are.
  */
 export function replaceImages(
   dockerfile: string,
   { args, target }: { args: Readonly<Record<string, string>>; target?: string | undefined },
-  replace: (name: string, isStage: boolean) => string | undefined,
+  replace: (name: string, isStage: boolean, paths: string[]) => string | undefined,
 ): string {
   const [variables, stages] = [new Map<string, string>(), new Set<string>()];
   let [hasStage, isPastTarget] = [false, false];
-  const substitute = (word: string) => {
+  const substitute = (word: string, paths = everything) => {
     const name = expand(word, variables);
-    return replace(name, stages.has(name.toLowerCase())) ?? word;
+    return replace(name, stages.has(name.toLowerCase()), paths) ?? word;
   };
   return dockerfile.replace(instruction, (whole: string, ...parts: unknown[]) => {
     const { start, keyword, rest } = parts.at(-1) as Record<'start' | 'keyword' | 'rest', string>;
@@ -37,15 +39,23 @@ export function replaceImages(
           variables.set(name!, args[name!] ?? expand(value, variables));
         return whole;
       case 'FROM': {
-        const replaced = start + flags + operands.replace(/^[^\s\\]+/, substitute);
+        const replaced = start + flags + operands.replace(/^[^\s\\]+/, (word) => substitute(word));
         hasStage = true;
         stages.add(/\sAS[\s\\]+(\S+)/i.exec(operands)?.[1]?.toLowerCase() ?? '');
         return replaced;
       }
-      default:
-        return start + flags.replace(source, substitute) + operands;
+      default: {
+        const paths = keyword.toUpperCase() === 'COPY' ? sourcesOf(operands) : everything;
+        return start + flags.replace(source, (word) => substitute(word, paths)) + operands;
+      }
     }
   });
+}
+
+/** Of a COPY. Only the builder knows what variables, quotes and escapes stand for. */
+function sourcesOf(operands: string): string[] {
+  const line = operands.replace(/\\[ \t]*\r?\n/g, '').trim();
+  return /[$"'\\`#]/.test(line) ? everything : line.split(/\s+/).slice(0, -1);
 }
 
 function expand(word: string, variables: ReadonlyMap<string, string>): string {

@@ -98,9 +98,10 @@ export class BuildPlanner {
       this.checkPath(one);
     plan.dockerfile = inline ?? readDockerfile(path!, git);
     plan.files = new BuildContext(context, git, path);
-    replaceImages(plan.dockerfile, { args: plan.args, target: build.target }, (used, isStage) => {
+    replaceImages(plan.dockerfile, { args: plan.args, target: build.target }, (used, isStage, paths) => {
       const input = plan.inputs.get(inputKey(used, isStage)) ?? this.#inputOf(plan, used, isStage);
       if (input !== undefined) plan.inputs.set(inputKey(used, isStage), input);
+      if (typeof input === 'object' && input.key === key) input.files?.limitTo(paths); // an additional context
       return undefined;
     });
     return plan;
