@@ -6130,7 +6130,7 @@ components:
           description: "TOKEN, USER:TOKEN or a private SSH key; empty: none. GitLab's signing token (whsec_…) replaces only the webhook's secret"
         Variables:
           type: string
-          description: "in .env format; a line `# shoal env file: PATH` begins another file"
+          description: "in .env format; a line `# stored env file: PATH` begins another file"
         RegistryLogins:
           type: string
           description: JSON, as `auths` in Docker's config.json

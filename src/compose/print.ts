@@ -111,7 +111,9 @@ function toComposeService(service: ComposeService, project: Project): unknown {
     ...(ports && { ports: (project.documents.length > 1 ? byPublished(ports) : ports).map(toComposePort) }),
     ...(hosts && { extra_hosts: hosts.map(([host, address]) => `${host}:${address}`) }),
     ...(steps?.length && { pre_start: new Verbatim(steps.map((step) => toComposeService(step, project))) }),
-    ...(build && { build: withAbsoluteBuildPaths({ context: '.', ...build }, (path) => resolveProjectPath(path, project)) }),
+    ...(build && {
+      build: withAbsoluteBuildPaths({ context: '.', ...build }, (path) => resolveProjectPath(path, project)),
+    }),
     ...Object.fromEntries(verbatim.map(([key, value]) => [key, new Verbatim(value)])),
     ...(dependencies && {
       depends_on: [...dependencies.values()].every((one) => isDeepStrictEqual(one, startedFirst))

@@ -208,7 +208,7 @@ describe('a file that the real SOPS has encrypted', () => {
       const build = '{dockerfile_inline: FROM scratch, args: [N, PLAIN=2]}';
       cluster.tree.commit({ 'compose.yaml': `services: {web: {build: ${build}}}` });
       const { out: log } = await cluster.tryShoal('git redeploy --allow-builds shop');
-      assert.match(log, /\{"N":"\*{8}","PLAIN":"2"\}/);
+      assert.match(log, /\{"N":"\*{8}","PLAIN":"2","BUILDKIT_CACHE_MOUNT_NS":"shop"\}/);
     } finally {
       await cluster.stop();
     }

@@ -8,7 +8,7 @@ export interface StoredEnvFile {
   text: string;
 }
 
-const heading = '# shoal env file: ';
+const heading = '# stored env file: ';
 
 /** A file whose lines end with a carriage return alone is recognised only while it has no line feed. */
 const withLineFeeds = (text: string) => (text.includes('\n') ? text : text.replaceAll('\r', '\n'));

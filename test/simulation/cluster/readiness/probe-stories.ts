@@ -224,7 +224,10 @@ for (const volumes of ['', data, runsAfter('migrate')]) {
       const output = await deploy('STATUS=500, START=8, REACHED=15', 1); // when a held connection is retried
       assert.match(output, /shop_web fails the request GET http:\/\/shop.test\/ with status 500/);
       const pauses = volumes.includes('migrate');
-      assert.match(output, pauses ? /shop_app stays, because it may have changed the files/ : /was rolled back: shop_app: /);
+      assert.match(
+        output,
+        pauses ? /shop_app stays, because it may have changed the files/ : /was rolled back: shop_app: /,
+      );
       if (pauses) await owner.shoal(rollbackAdvice.exec(output)![1]!);
       await owner.wait(10);
       assert.deepEqual([owner.problems, owner.tasks[0]!.Probe!.IsReference], ['', false]);

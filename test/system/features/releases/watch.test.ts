@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { updatePolicyOf } from '../../../../src/manager/reconcile/policy.js';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { updatePolicyOf } from '../../../../src/manager/reconcile/policy.js';
 import { isUpToDate } from '../../../../src/model/service/background-writes.js';
 import { cli } from '../../../helpers/cli.js';
 import { type Program, routed, VisitedCluster } from '../../../helpers/deployments/visited-cluster.js';
