@@ -256,12 +256,16 @@ class OwnerScenario extends WatchedCluster {
 
   async #removeStackWithVolumes(): Promise<void> {
     const hostPaths = this.#definitions.map(({ name }) => directoryVolumeName(mountOf(name, 'host')!.Source!));
+    // A node that returns while the request is on its way gets a new task, which the removal includes.
+    let lastIndex = Number.POSITIVE_INFINITY;
     const removal = this.removals.ask({
+      covers: ({ task }) => task.CreatedIndex <= lastIndex,
       matches: (one) =>
         !one.copyID && isInStack(writeIn(one)?.task.ServiceName ?? '') && !hostPaths.includes(one.volume),
     });
     const services = [...this.view.list('Service')].filter(({ Spec }) => isInStack(Spec!.Name));
     const refusal = await this.#run(this.oneOf(this.#commands), `stack rm --volumes ${stack}`);
+    lastIndex = this.view.index;
     if (refusal.includes('--accept-data-loss')) this.removals.withdraw(removal);
     if (refusal === '') for (const { ID } of services) this.#removedWithStack.set(ID, removal);
   }
