@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { mkdirSync, rmSync, symlinkSync } from 'node:fs';
+import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Lab } from '../src/lab/lab.js';
 import { run as runProgram } from '../src/lab/run.js';
@@ -18,8 +18,13 @@ export async function run(): Promise<void> {
   try {
     await formCluster(lab, 1);
     mkdirSync(join(client.path, 'cli-plugins'));
-    for (const name of ['docker-compose', 'docker-buildx'] as const)
-      symlinkSync(join(await installProgram(name), 'bin', name), join(client.path, 'cli-plugins', name));
+    const plugin = (name: string) => join(client.path, 'cli-plugins', name);
+    symlinkSync(join(await installProgram('docker-compose'), 'bin/docker-compose'), plugin('docker-compose'));
+    // The package of Buildx does not know its version, and Compose checks that.
+    const metadata = '{"SchemaVersion": "0.1.0", "Vendor": "Docker Inc.", "Version": "v0.34.0"}';
+    const buildx = join(await installProgram('docker-buildx'), 'bin/docker-buildx');
+    const script = `#!/bin/sh\n[ "$1" = docker-cli-plugin-metadata ] && echo '${metadata}' || exec ${buildx} "$@"\n`;
+    writeFileSync(plugin('docker-buildx'), script, { mode: 0o755 });
     const { apiSocket, engineSocket } = lab.hosts[0]!;
     const env = {
       DOCKER_CONFIG: client.path,
